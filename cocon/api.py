@@ -3,6 +3,7 @@
 import contextlib
 import json
 import logging
+import math
 import os
 import tempfile
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
@@ -36,10 +37,12 @@ from cocon.inference.explanation.explanation import Explanations
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.live import Answer, WindowLabeller, answers, window_settings
 from cocon.inference.metrics import (
+    AllSeenError,
     classification_metrics,
+    left_out_in_words,
     true_groups,
+    unseen_labels,
     warn_if_unknown,
-    warn_of_learned,
 )
 from cocon.inference.multi_label_metrics import ScoredLabelSets
 from cocon.inference.observed import own_files, with_signals
@@ -63,6 +66,7 @@ from cocon.migrations import pickles
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
+from cocon.text.words import counted
 from cocon.timelines.prediction.scores import Segment, check_decoding
 from cocon.timelines.prediction.true_events import true_events
 from cocon.workflow.records.times import ResultTimes
@@ -355,9 +359,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         return len(self.classes_) != 2 or self.classes_.tolist()[0] != 1
 
     def score(self, X: AnyVideos, y: Iterable[Any], sample_weight: Sequence[float] | None = None) -> float:
-        """Return the accuracy; a video that cannot be read counts as wrong.
+        """Return the accuracy on new videos; one that cannot be read counts as wrong.
 
-        If the model was fitted on some of the videos, a warning counts them and gives the others' accuracy.
+        Those that the model has learned from are left out, and counted in the log. Without others it is NaN.
         With several labels per video, all must be right, as in scikit-learn. A video whose label is missing
         is left out.
 
@@ -368,20 +372,21 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         with self._given(X, None, None) as (model, listed):
             results = _results(Predictor.of_model(model), listed, self._labels)
             is_learned = self._learned_among(listed)
-        true = self._label_reader().of_values(y, len(results))
+        try:
+            true, learned = unseen_labels(self._label_reader().of_values(y, len(results)), is_learned)
+        except AllSeenError as error:  # an error would end a search that also scores its training videos
+            log.warning("%s", error.message)
+            return math.nan
+        if learned:
+            log.warning("%s", left_out_in_words(counted(learned, "video")))
         correct_N = self._are_correct(results, true)
         weights_N = np.ones(len(results)) if sample_weight is None else np.asarray(sample_weight)
         is_labelled_N = np.array([label not in (None, "") for label in true])
         if weights_N[is_labelled_N].any():
             weights_N = weights_N * is_labelled_N
-        accuracy = float(np.average(correct_N, weights=weights_N))
-        if is_learned and any(is_learned):
-            new_N = ~np.array(is_learned)
-            others = (
-                np.average(correct_N[new_N], weights=weights_N[new_N]) if weights_N[new_N].any() else None
-            )
-            warn_of_learned(sum(is_learned), len(is_learned), others)
-        return accuracy
+        elif learned:
+            return math.nan
+        return float(np.average(correct_N, weights=weights_N))
 
     def _are_correct(self, results: Results, true: list[Any]) -> np.ndarray:
         predicted = self._likeliest(self._probabilities(results)).tolist()
@@ -422,9 +427,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             With a ``table``, the figures of timelines, as in the last row of ``metrics_``.
             A model of several labels has ``map``, ``macro_f1`` and ``micro_f1`` in the place of accuracies,
             each with its ``value``, ``low`` and ``high``; ``map_without_none`` leaves out clips without any.
-            ``learned`` counts the videos, or with a ``table`` the seconds, that the model was fitted on, and
-            ``others`` has the figures of the rest, or None if nothing is left. Both are None for a model
+            No figure counts what the model has learned from. ``learned`` is the number of these videos, or
+            with a ``table`` of seconds, and ``others`` has the figures once more. Both are None for a model
             that does not know its training videos.
+
+        Raises:
+            DatasetError: the model has learned from all of them.
 
         Examples:
             >>> metrics = cocon.load("run/results/videos/model").evaluate("new/", ["jump", "jump"])

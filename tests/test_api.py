@@ -137,11 +137,11 @@ def test_labels_keep_their_type_and_every_input_its_row(
     assert np.isnan(model.embed(["gone.mp4", "new/a.mp4"])).all(1).tolist() == [True, False]
     with pytest.raises(DatasetError, match=r"gone\.mp4 cannot be read"):
         model.timeline("gone.mp4")
-    metrics = model.evaluate("videos/walk", [9] * 6)
-    assert (metrics["accuracy"], metrics["learned"], metrics["others"]) == (1, 6, None)
-    assert model.score(map(str, ["videos/walk/0.mp4", "new"]), [9, 9, 9], [4, 3, 1]) == 5 / 8
-    assert "was trained on 1 of the 3 videos, so the overall accuracy is too high" in caplog.text
-    assert "on the other 2 it is 25.0 %" in caplog.text
+    with pytest.raises(DatasetError, match=r"trained on all of this footage \(6 videos\)"):
+        model.evaluate("videos/walk", [9] * 6)
+    assert np.isnan(model.score("videos/walk", [9] * 6))
+    assert model.score(map(str, ["videos/walk/0.mp4", "new"]), [9, 9, 9], [4, 3, 1]) == 1 / 4
+    assert "left out: 1 video that the model was trained on" in caplog.text
     with cocon.load(model.folder_) as loaded:
         assert loaded.classes_.tolist() == [9, 10]
         np.testing.assert_array_equal(loaded.predict_proba("new"), model.predict_proba("new"))

@@ -11,11 +11,11 @@ from pathlib import Path
 
 from pydantic import Field
 
-from cocon.commands.arguments import add_table_files
+from cocon.commands.arguments import add_table_files, gate_of
 from cocon.commands.summary import Seen
 from cocon.config.load import parse_settings
 from cocon.config.schema import Section
-from cocon.datasets.labelled_split import groups_in
+from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.ablation import (
     format_ablation,
@@ -24,6 +24,7 @@ from cocon.evaluation.ablation import (
     warnings_of_groups,
     write_ablation,
 )
+from cocon.evaluation.audit import read_audit
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
 from cocon.evaluation.training_notes import notes_of_training
 from cocon.files.checked import parse_object
@@ -76,6 +77,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="JSON",
         help="the settings to record in the table",
     )
+    about = "what `cocon audit` wrote: its copies of training videos do not count"
+    parser.add_argument("--audit", type=Path, help=about)
     add_table_files(parser)
 
 
@@ -87,12 +90,14 @@ def run(args: argparse.Namespace) -> None:
     if args.output is None or args.csv is None:
         option = "--sweep" if args.sweep else "--metrics"
         raise ConfigError(f"{option} needs output files", "give --output and --csv")
-    groups = groups_in(args.manifest) if args.manifest else {}
+    videos = read_manifest(args.manifest) if args.manifest else []
+    groups = {video.id: video.group for video in videos}
+    gate = gate_of(args, videos).with_clips(read_audit(args.audit).copies if args.audit else {})
     seen = parse_settings(args.seen, Seen).root
     sizes = _files(args.sizes)
     if args.metrics:
         ablation = gather(
-            _files(args.metrics), _files(args.relations), _files(args.neighbours), sizes, groups, seen
+            _files(args.metrics), _files(args.relations), _files(args.neighbours), sizes, groups, seen, gate
         )
     else:
         variants = [
@@ -101,7 +106,7 @@ def run(args: argparse.Namespace) -> None:
             )
             for variant in parse_settings(args.sweep, _Sweep).variants
         ]
-        ablation = gather_sweep(variants, sizes, groups, seen)
+        ablation = gather_sweep(variants, sizes, groups, seen, gate)
     ablation = replace(
         ablation,
         warnings=[*warnings_of_groups(ablation.cells), *_warnings(_files(args.logs), args.output.parent)],

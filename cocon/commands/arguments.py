@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from cocon.config.schema.datasets import MOST_MOTIFS
 from cocon.errors import ConfigError
 from cocon.files import VIDEO_SUFFIXES, output_file
+from cocon.files.checked import parse_object
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import VIEWS, view_named
 from cocon.text.repeated_options import AppendByKey
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from cocon.datasets.given_views import GivenViews
     from cocon.datasets.labels.reader import LabelReader
     from cocon.datasets.manifest import Video
+    from cocon.evaluation.gate import Gate
 
 log = logging.getLogger(__name__)
 
@@ -189,15 +191,30 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
     add("--manifest", required=True, type=Path, help="table of the videos")
     add("--features", required=True, nargs="+", metavar="VIEW=FILE", help="features of the same encoders")
     add("--split", required=True, help="split whose test videos are compared")
+    add_left_out(parser)
     add("--seed", type=int, default=0, help="seed of the encoders, recorded in the output")
     add("--output", required=True, type=output_file, help=".json")
+
+
+def add_left_out(parser: argparse.ArgumentParser) -> None:
+    """Declare the argument that :func:`gate_of` reads."""
+    about = 'by split, the rows of --manifest that the training has seen, as {"1": "1-12,15"}'
+    parser.add_argument("--leave-out", type=parse_object, default={}, metavar="JSON", help=about)
+
+
+def gate_of(args: argparse.Namespace, manifest: Sequence[Video]) -> Gate:
+    """Return the gate that keeps the test clips of ``--leave-out`` out of a command's figures."""
+    from cocon.evaluation.gate import Gate  # most commands need nothing of what it loads
+
+    return Gate.of_rows({split: str(rows) for split, rows in args.leave_out.items()}, manifest)
 
 
 def add_table_files(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of commands that collect metrics in a table."""
     add = parser.add_argument
     add("--manifest", type=Path, help="table of the videos: intervals respect its groups")
-    about = "by split, the test videos seen in pretraining and all of them: JSON or a file, as {2: [30, 60]}"
+    add_left_out(parser)
+    about = "by split that stays whole, its test videos seen in pretraining and all of them, as {2: [30, 60]}"
     add("--seen", default="{}", help=about)
     add("--output", type=output_file, help="the .json to write (not with --show)")
     add("--csv", type=output_file, help="the .csv to write (not with --show)")

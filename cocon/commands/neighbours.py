@@ -2,9 +2,10 @@
 
 import argparse
 
-from cocon.commands.arguments import add_views_of_split, parse_inputs
+from cocon.commands.arguments import add_views_of_split, gate_of, parse_inputs
 from cocon.commands.relations import head_of
 from cocon.datasets.labelled_split import groups_in
+from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.relations import likeness
 from cocon.features.clips.table import read_views
 from cocon.files import write_json
@@ -20,6 +21,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Write the figures of each view and print them."""
     tables, split = read_views(parse_inputs(args.features, "--features"), args.manifest, args.split)
+    split = gate_of(args, read_manifest(args.manifest)).split(split)
     groups = groups_in(args.manifest)
     similarities = {view: likeness(table, split, groups) for view, table in tables.items()}
     views = {view: vars(similarity) for view, similarity in similarities.items()}

@@ -3,9 +3,10 @@
 import argparse
 from collections.abc import Mapping
 
-from cocon.commands.arguments import add_views_of_split, parse_inputs
+from cocon.commands.arguments import add_views_of_split, gate_of, parse_inputs
 from cocon.config.load import parse_settings
 from cocon.datasets.labelled_split import dataset_name
+from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.relations import relate
 from cocon.evaluation.settings import RelationsSettings
 from cocon.features.clips.table import Features, read_views
@@ -23,6 +24,7 @@ def run(args: argparse.Namespace) -> None:
     """Write the relations and print how many classes agree."""
     settings = parse_settings(args.settings, RelationsSettings).relations
     tables, split = read_views(parse_inputs(args.features, "--features"), args.manifest, args.split)
+    split = gate_of(args, read_manifest(args.manifest)).split(split)
     relations = relate(split, tables, settings)
     write_json(args.output, head_of(args, tables) | relations.document())
     say(f"{relations.agreeing} of {len(relations.classes)} classes agree ({relations.chance:.1f} by chance)")

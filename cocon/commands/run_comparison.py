@@ -16,7 +16,7 @@ from cocon.config.schema import Config
 from cocon.datasets.manifest import TEST, read_manifest
 from cocon.datasets.own.unlabelled import uses_unlabelled
 from cocon.errors import CoConError
-from cocon.evaluation.scores import hits_in, read_scores
+from cocon.evaluation.scores import hits_in
 from cocon.evaluation.summary import read_summary
 from cocon.files import fingerprint, sha256_of, write_json
 from cocon.files.checked import as_type, read_object
@@ -134,7 +134,7 @@ def _outcome(config: Config, name: str) -> _Outcome | None:
         for task in (row.task for row in accuracy.rows):
             run = paths.run_for(name, task.pretraining, task.split)
             path = paths.scores(name, run, task.pretraining, task.view, task.protocol, task.split)
-            scores = read_scores(Path(path))
+            scores = summary.gate.scores(Path(path), task.split).read()
             for video, is_right in zip(scores["ids"].tolist(), hits_in(scores).tolist(), strict=True):
                 hits[contents.as_stored(video, sources[video]) or video] = is_right
     except (CoConError, KeyError):

@@ -3,7 +3,7 @@
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import add_shards
+from cocon.commands.arguments import add_left_out, add_shards, gate_of
 from cocon.files import output_file, write_json
 from cocon.registry.views import VIEWS
 from cocon.text.terminal import say
@@ -16,6 +16,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_shards(parser)
     add("--view", required=True, choices=tuple(VIEWS), help="view whose shards provide the sizes")
     add("--split", required=True, help="name of the split, for instance 1")
+    add_left_out(parser)
     add("--output", required=True, type=output_file, help=".json")
 
 
@@ -31,7 +32,7 @@ def run(args: argparse.Namespace) -> None:
     shards.check_videos(videos)
     rows = [row for row in shards.videos.values() if row.usable and row.source_width and row.source_height]
     sizes = {row.id: (row.source_width, row.source_height) for row in rows}
-    result = classes_by_size(labelled_split(videos, args.split), sizes)
+    result = classes_by_size(gate_of(args, videos).split(labelled_split(videos, args.split)), sizes)
     write_json(args.output, vars(result))
     say(
         f"{result.sizes} sizes; {100 * result.top1:.1f} % of {result.n} test videos are classified "

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from pydantic import RootModel
 
-from cocon.commands.arguments import add_table_files
+from cocon.commands.arguments import add_table_files, gate_of
 from cocon.config.advised_commands import run_command
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
@@ -25,12 +25,13 @@ from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.by_class import ByClass, judge_classes
 from cocon.evaluation.convergence import notes_on_convergence
-from cocon.evaluation.metrics import Task
+from cocon.evaluation.gate import ScoreFile
+from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.multi_label import LabelScores, MultiLabelResult, write_label_predictions
 from cocon.evaluation.paper import Setting, whole_table
 from cocon.evaluation.predictions import write_predictions
 from cocon.evaluation.pretraining_gain import pretraining_gains
-from cocon.evaluation.scores import ClassScores, read_scores
+from cocon.evaluation.scores import ClassScores
 from cocon.evaluation.summary import (
     Summary,
     read_results,
@@ -44,8 +45,11 @@ from cocon.evaluation.summary_text import format_cells, format_summary
 from cocon.evaluation.training_notes import notes_of_training, notes_on
 from cocon.files import output_file, write_csv, write_json
 from cocon.registry.forms import code_or, form_named
+from cocon.registry.pretrainings import RANDOM
 from cocon.text.terminal import printable, say
 from cocon.text.words import counted, listed
+
+_ADVICE_IF_ALL_SEEN = "Test on other clips than those of the training, and keep `pretrain_split: each`."
 
 
 class Seen(RootModel[dict[str, tuple[int, int]]]):
@@ -81,7 +85,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--validation", action="store_true", help="note that the evaluated videos are validation videos"
     )
     parser.add_argument(
-        "--audit", type=Path, help="what `cocon audit` wrote: adds the accuracies without duplicates"
+        "--audit", type=Path, help="what `cocon audit` wrote: its copies of training videos do not count"
     )
     parser.add_argument(
         "--protocol", default="", help="the saved model's protocol, which gives the main result"
@@ -115,21 +119,25 @@ def run(args: argparse.Namespace) -> None:
             say(warning)
         return
     audit = read_audit(args.audit) if args.audit else Audit({})
-    stored = {} if args.multi_label else read_results(args.metrics or ())
-    scores = {result.task: path.with_suffix(".npz") for path, result in stored.items()}
+    setting = parse_settings(args.setting, Setting) if args.setting else None
+    videos = read_manifest(args.manifest) if args.manifest else []
+    gate = gate_of(args, videos)
+    if not setting or setting.kind == "folder":  # an official split stays whole
+        gate = gate.with_clips(audit.copies)
+    stored = {} if args.multi_label else gate.results(read_results(args.metrics or ()))
+    scores = {result.task: gate.scores(path, result.task.split) for path, result in stored.items()}
     results = [
         reviewed(result, scores[result.task], audit.duplicates.get(result.task.split, Duplicates()))
         for result in stored.values()
     ]
-    setting = parse_settings(args.setting, Setting) if args.setting else None
     seen = parse_settings(args.seen, Seen).root
+    results = [_with_seen(result, seen) for result in results]
     notes = notes_on(results, args.encoders)
     notes += notes_on_convergence({result.task: path for path, result in stored.items()})
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
     if args.validation:
         notes.append(ON_VALIDATION)
-    videos = read_manifest(args.manifest) if args.manifest else []
     notes += notes_on_copies(videos)
     notes += audit.shortcuts
     if args.metrics and setting and setting.kind == "folder":
@@ -137,8 +145,9 @@ def run(args: argparse.Namespace) -> None:
     summary = Summary(
         results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "", protocol=args.protocol
     )
+    summary = replace(summary, left_out=gate.as_lists())
     if args.multi_label and args.metrics:
-        summary = _with_multi_label(summary, args, audit, videos)
+        summary = _with_multi_label(summary, args, videos)
     else:
         groups = {video.id: video.group for video in videos}
         summary = with_intervals(summary, scores, groups)
@@ -149,8 +158,17 @@ def run(args: argparse.Namespace) -> None:
             summary = with_comparisons(summary, scores, videos, args.features, args.beside)
         if args.predictions:
             write_predictions(args.predictions, _headline_scores(summary, scores) or [], videos)
+    if args.metrics and not (summary.results or summary.multi_label):
+        summary = replace(summary, no_accuracy=f"There is no accuracy. {gate.note} {_ADVICE_IF_ALL_SEEN}")
     write_summary(summary, args.output, args.csv)
     say(format_summary(summary))
+
+
+def _with_seen(result: Result, seen: Mapping[str, tuple[int, int]]) -> Result:
+    """Return a row that counts the test videos which its encoders were pretrained on, if there are any."""
+    if result.task.pretraining == RANDOM or result.task.split not in seen:
+        return result
+    return replace(result, seen=seen[result.task.split][0])
 
 
 def _notes_on_divided_groups(videos: Sequence[Video]) -> list[str]:
@@ -166,37 +184,34 @@ def _notes_on_divided_groups(videos: Sequence[Video]) -> list[str]:
     ]
 
 
-def _with_multi_label(
-    summary: Summary, args: argparse.Namespace, audit: Audit, videos: Sequence[Video]
-) -> Summary:
+def _with_multi_label(summary: Summary, args: argparse.Namespace, videos: Sequence[Video]) -> Summary:
     """Add the result of clips with several labels, and write their predictions if these are asked for."""
     if not videos:
         raise ConfigError("--multi-label needs the true labels", "give --manifest")
-    tests = list(map(LabelScores.load, args.metrics))
+    stored = map(LabelScores.load, args.metrics)
+    tests = [test.without(set(summary.left_out.get(test.task.split, ()))) for test in stored]
+    tests = [test for test in tests if test.ids]
     if args.predictions:
         write_label_predictions(args.predictions, tests, videos)
+    if not tests:
+        return summary
     notes = list(summary.notes)
     for name in dict.fromkeys(test.task.pretraining for test in tests) if args.encoders else ():
         notes += notes_of_training(args.encoders / name / "log.jsonl", name)
-    if copies := sorted({video for found in audit.duplicates.values() for video in found.copies}):
-        notes.append(
-            f"The training has copies of {counted(len(copies), 'test clip')}, so the result may be too high: "
-            f"{printable(listed(copies, 3))}."
-        )
     return replace(summary, notes=notes, multi_label=MultiLabelResult.of(tests, videos))
 
 
-def _headline_scores(summary: Summary, scores: Mapping[Task, Path]) -> list[ClassScores] | None:
+def _headline_scores(summary: Summary, scores: Mapping[Task, ScoreFile]) -> list[ClassScores] | None:
     """Return the scores behind the headline in each split, or None if they are no classifier's."""
     rows = summary.headline().accuracy.rows if summary.results else []
     files = [scores[row.task] for row in rows]
-    if not all(file.is_file() and "probabilities" in read_scores(file) for file in files):
+    if not all(file.path.is_file() and "probabilities" in file.read() for file in files):
         return None
-    return [ClassScores.load(file) for file in files]
+    return [ClassScores.of_arrays(file.read()) for file in files]
 
 
 def _by_class(
-    summary: Summary, scores: Mapping[Task, Path], audit: Audit, videos: Sequence[Video]
+    summary: Summary, scores: Mapping[Task, ScoreFile], audit: Audit, videos: Sequence[Video]
 ) -> ByClass | None:
     """Return the headline by class, unless it is no classifier's. Without one, the audit's answers count."""
     tests = _headline_scores(summary, scores)

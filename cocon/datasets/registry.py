@@ -16,6 +16,7 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
 from cocon.datasets.public.chosen_classes import check_names, videos_of_classes
 from cocon.datasets.published import Source
+from cocon.datasets.seen import Relatives, keep_out_of_training
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import use_stand_ins
@@ -93,9 +94,13 @@ def list_clips(settings: Any) -> Listing:
     if settings.observed:
         from cocon.datasets.paired import list_with_observed_views  # it loads all readers
 
-        return list_with_observed_views(settings, _checked_clips)
-    videos = _checked_clips(settings)
-    return Listing(videos, videos, videos)
+        listing = list_with_observed_views(settings, _checked_clips)
+    else:
+        videos = _checked_clips(settings)
+        listing = Listing(videos, videos, videos)
+    if settings.kind == "folder":
+        keep_out_of_training(Relatives(settings, listing.videos), listing.videos)
+    return listing
 
 
 def _checked_clips(settings: Any) -> list[Video]:

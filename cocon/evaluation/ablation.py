@@ -6,7 +6,7 @@ classes the views agree (see :mod:`cocon.evaluation.relations`).
 
 import logging
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from statistics import mean
@@ -26,11 +26,13 @@ from cocon.evaluation.accuracy_table import (
     what_is_tested,
     wrapped,
 )
+from cocon.evaluation.gate import Gate
 from cocon.evaluation.intervals import Hits, Sample, accuracy_interval, too_few_groups
 from cocon.evaluation.linear import FrameSize
 from cocon.evaluation.metrics import Result, deviation
 from cocon.evaluation.paired import PairedDifference, compare, hits_of
-from cocon.evaluation.scores import groups_of, hits_in, read_scores
+from cocon.evaluation.paper import CONVENTION
+from cocon.evaluation.scores import groups_of, hits_in
 from cocon.evaluation.summary import read_results, seen_sentence
 from cocon.files import fingerprint, write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
@@ -71,6 +73,8 @@ class AblationCell:
         comparisons: with other pretrainings on the same test videos.
         variant: the values of the swept keys; empty without a sweep.
         groups: the number of groups that the interval rests on.
+        left_out: further test videos of these splits, which do not count because the training has seen them.
+        paper_convention: the mean over all splits, if the test videos of some were pretrained on.
     """
 
     measure: str
@@ -87,6 +91,8 @@ class AblationCell:
     comparisons: tuple[PairedDifference, ...] = ()
     variant: str = ""
     groups: int | None = None
+    left_out: int = 0
+    paper_convention: float | None = None
 
     @property
     def row_name(self) -> str:
@@ -110,6 +116,7 @@ class AblationResult:
     warnings: list[str] = field(default_factory=list)
     settings: dict[str, Any] = field(default_factory=dict)
     versions: dict[str, str] = field(default_factory=dict)
+    left_out: dict[str, list[str]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -121,6 +128,7 @@ class _Value:
     figure: float
     chance: float
     n: int = 0
+    left_out: int = 0
 
 
 def gather(
@@ -130,6 +138,7 @@ def gather(
     sizes: Iterable[Path],
     groups: Mapping[str, str],
     seen: dict[str, tuple[int, int]],
+    gate: Gate,
 ) -> AblationResult:
     """Read the files of all pretrainings, seeds and splits, and compare the pretrainings.
 
@@ -139,17 +148,23 @@ def gather(
         neighbours: what ``cocon neighbours`` wrote.
         sizes: what ``cocon sizes`` wrote, a file per split.
         groups: group of each test video; a video that has none is one of its own.
-        seen: how many test videos the encoders were pretrained on, and of how many, by split.
+        seen: how many test videos the encoders were pretrained on, and of how many, by split. These splits
+            count only by the paper's convention.
+        gate: the single test videos that do not count.
 
     Raises:
         DatasetError: if a file cannot be used, or pretrainings were repeated with different seeds or splits.
     """
-    results = read_results(metrics)
+    results = gate.results(read_results(metrics))
+    if not results:
+        raise DatasetError(
+            "the training has seen all test videos", "test on others than those of the training"
+        )
     figures: dict[_Key, list[_Value]] = defaultdict(list)
     for result in results.values():
         task = result.task
         figures[task.protocol, task.pretraining, task.view].append(
-            _Value(task.seed, task.split, result.top1, result.chance, result.n)
+            _Value(task.seed, task.split, result.top1, result.chance, result.n, result.left_out or 0)
         )
     relation_rows = sorted(
         (_read(path, "relations", "pretraining", "seed", "agreeing", "chance") for path in relations),
@@ -158,15 +173,14 @@ def gather(
     for row in relation_rows:  # a row without a split is of the first
         value = _Value(row["seed"], str(row.get("split", "1")), row["agreeing"], row["chance"])
         figures[AGREEMENT, row["pretraining"], "all"].append(value)
-    cells = [_cell(*key, values) for key, values in figures.items()]
+    cells = [_unseen_cell(key, values, seen) for key, values in figures.items()]
     for cell in cells:
         _check_repetitions(cell, cells[0])
-    hits, groups = read_hits(results, groups)
-    cells = [_compared(cell, hits, groups) for cell in cells] + _neighbour_cells(neighbours)
+    hits, groups = read_hits(results, groups, seen, gate)
+    cells = [_compared(cell, hits, groups) for cell in cells] + _neighbour_cells(neighbours, seen)
     frame_sizes = [FrameSize(**_read(path, "sizes", "sizes", "top1")) for path in sizes]
-    return AblationResult(
-        cells, [result.row() for result in results.values()], relation_rows, frame_sizes, seen
-    )
+    rows = [result.row() for result in results.values()]
+    return AblationResult(cells, rows, relation_rows, frame_sizes, seen, left_out=gate.as_lists())
 
 
 def _read(path: Path, command: str, *entries: str) -> dict[str, Any]:
@@ -177,6 +191,15 @@ def _read(path: Path, command: str, *entries: str) -> dict[str, Any]:
         if absent := [entry for entry in entries if entry not in document]:
             raise KeyError(absent[0])
     return document
+
+
+def _unseen_cell(key: _Key, values: Sequence[_Value], seen: Collection[str]) -> AblationCell:
+    """Return the cell of the splits that were not ``seen``, or of all if there are no others."""
+    whole = _cell(*key, values)
+    unseen = [value for value in values if value.split not in seen]
+    if len(unseen) == len(values):
+        return whole
+    return replace(_cell(*key, unseen or values), paper_convention=whole.mean)
 
 
 def _cell(measure: str, pretraining: str, view: str, values: Sequence[_Value]) -> AblationCell:
@@ -202,6 +225,7 @@ def _cell(measure: str, pretraining: str, view: str, values: Sequence[_Value]) -
         splits,
         deviation(split_means),
         sum(value.n for value in by_seed[min(by_seed)]),
+        left_out=sum(value.left_out for value in by_seed[min(by_seed)]),
     )
 
 
@@ -217,21 +241,22 @@ def _check_repetitions(cell: AblationCell, first: AblationCell) -> None:
 
 
 def read_hits(
-    results: Mapping[Path, Result], known: Mapping[str, str]
+    results: Mapping[Path, Result], known: Mapping[str, str], seen: Collection[str], gate: Gate
 ) -> tuple[dict[_Key, Hits], dict[str, str]]:
     """Return the hits of every cell, and the ``known`` groups together with those that the scores name.
 
-    Both are empty if scores are missing.
+    Both are empty if scores are missing. As in the cells, the ``seen`` splits count only without others.
     """
     groups = dict(known)
     hits_by_cell: dict[_Key, dict[tuple[int, str], Any]] = defaultdict(dict)
-    for path, result in results.items():
+    unseen = {path: result for path, result in results.items() if result.task.split not in seen}
+    for path, result in (unseen or results).items():
         task = result.task
-        file = path.with_suffix(".npz")
-        if not file.exists():
-            log.warning("there are no scores %s: pairwise comparisons are left out", file)
+        file = gate.scores(path, task.split)
+        if not file.path.exists():
+            log.warning("there are no scores %s: pairwise comparisons are left out", file.path)
             return {}, {}
-        scores = read_scores(file)
+        scores = file.read()
         tested = scores["ids"].tolist(), hits_in(scores)
         groups |= groups_of(scores, groups)
         hits_by_cell[task.protocol, task.pretraining, task.view][task.seed, task.split] = tested
@@ -255,7 +280,7 @@ def _compared(cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str
     )
 
 
-def _neighbour_cells(paths: Iterable[Path]) -> list[AblationCell]:
+def _neighbour_cells(paths: Iterable[Path], seen: Collection[str]) -> list[AblationCell]:
     """Return the cells of what ``cocon neighbours`` has found, without the splits that have no result."""
     figures: dict[_Key, list[_Value]] = defaultdict(list)
     for path in paths:
@@ -270,7 +295,7 @@ def _neighbour_cells(paths: Iterable[Path]) -> list[AblationCell]:
     order = sorted(
         figures, key=lambda key: (key[0] == COSINE, rank("pretraining", key[1]), rank("view", key[2]))
     )
-    return [_cell(*key, figures[key]) for key in order]
+    return [_unseen_cell(key, figures[key], seen) for key in order]
 
 
 def warnings_of_groups(cells: Iterable[AblationCell]) -> list[str]:
@@ -284,8 +309,9 @@ def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     """Write everything to ``output``, and the cells as a table to ``csv``."""
     placed_otherwise = ("interval", "comparisons", "groups")
     columns = [name for name in AblationCell.__dataclass_fields__ if name not in placed_otherwise]
-    if not any(cell.variant for cell in ablation.cells):
-        columns.remove("variant")
+    for optional in ("variant", "left_out", "paper_convention"):
+        if all(getattr(cell, optional) in ("", 0, None) for cell in ablation.cells):
+            columns.remove(optional)
     # A table that is passed on alone can still be traced to its JSON file.
     origin = {"version": ablation.versions.get("cocon", ""), "settings": fingerprint(ablation.settings)}
     flat = [_flat(cell) | origin for cell in ablation.cells]
@@ -331,11 +357,19 @@ def format_ablation(ablation: AblationResult) -> str:
     for measure, cells in measures.items():
         tables += [_accuracies(measure, cells, agreement, ablation), *_differences(measure, cells)]
     tables += alike
+    if ablation.left_out:
+        tables.append(Gate(ablation.left_out).note)
     if ablation.seen:
-        tables.append(seen_sentence(ablation.seen))
+        tables.append(f"{seen_sentence(ablation.seen)} {_on_seen_splits(ablation)}")
     if ablation.warnings:
         tables.append("\n".join(f"Warning: {warning}" for warning in ablation.warnings))
     return "\n\n".join(tables)
+
+
+def _on_seen_splits(ablation: AblationResult) -> str:
+    if ablation.seen.keys().isdisjoint(ablation.cells[0].splits):
+        return f"The tables leave these splits out. The CSV file also has the means of all, by {CONVENTION}."
+    return f"No other split is tested, so all figures follow {CONVENTION}."
 
 
 def _titled(titles: Sequence[str], table: list[list[str]]) -> str:

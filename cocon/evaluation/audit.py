@@ -90,6 +90,11 @@ class Audit:
     more_labels_help: bool | None = None
     shortcuts: list[str] = field(default_factory=list)
 
+    @property
+    def copies(self) -> dict[str, list[str]]:
+        """The test videos that are copies of training videos, by the splits that have any."""
+        return {split: list(found.copies) for split, found in self.duplicates.items() if found.copies}
+
 
 def without_advice(note: str) -> str:
     """Return a sentence on a shortcut without the advice to change the data set; other notes stay whole."""

@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from pathlib import Path
 from statistics import mean
 
 from cocon.errors import DatasetError
 from cocon.evaluation.accuracy_table import AccuracyTable, grouped, heading
+from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paired import PairedDifference, compare
 from cocon.evaluation.pretraining_gain import hits_of_rows
@@ -30,7 +30,7 @@ class Encoders:
 
     pretraining: str
     results: Sequence[Result]
-    scores: Mapping[Task, Path]
+    scores: Mapping[Task, ScoreFile]
     agreement: float | None = None
 
     def cells(self) -> dict[str, dict[str, Sequence[Result]]]:

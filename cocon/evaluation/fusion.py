@@ -166,7 +166,9 @@ def fuse_cheapest(
 
 def tradeoff_of(scores: Scores, shares: Shares, framing: str) -> Tradeoff:
     """Return the cost of a classifier's views under a ``clip.framing``, and the accuracy of its scores."""
-    return Tradeoff(tuple(shares), cost_of(shares, framing), float(scores.hits().mean()))
+    hits_N = scores.hits()
+    answers = dict(zip(scores.ids, hits_N.tolist(), strict=True))
+    return Tradeoff(tuple(shares), cost_of(shares, framing), float(hits_N.mean()), answers)
 
 
 def scores_of(task: Task, split: Split, training: TrainingSet, shares: Shares | None = None) -> ClassScores:

@@ -17,7 +17,15 @@ from cocon.files.checked import as_type
 
 _RANK = re.compile(r"r[0-9]{1,9}")
 
-OPTIONAL = ("mean_class", "copies", "top1_without_copies", "same_scene", "top1_without_same_scene")
+OPTIONAL = (
+    "mean_class",
+    "left_out",
+    "seen",
+    "copies",
+    "top1_without_copies",
+    "same_scene",
+    "top1_without_same_scene",
+)
 """The figures that a row has only where they apply."""
 
 TRADEOFFS = {
@@ -45,11 +53,15 @@ class Task:
 
 @dataclass(frozen=True)
 class Tradeoff:
-    """A classifier's views, their cost in seconds of a core per second of video, and its test accuracy."""
+    """A classifier's views, their cost in seconds of a core per second of video, and its test accuracy.
+
+    ``answers`` tells for each test video whether it was right. They are stored with the scores, not in a row.
+    """
 
     views: tuple[str, ...]
     cost: float
     top1: Fraction
+    answers: Mapping[str, bool] = field(default_factory=dict, compare=False, repr=False)
 
 
 @dataclass(frozen=True)
@@ -66,7 +78,9 @@ class Result:
         recall: R@k by k, for retrieval only.
         weights: the weight of each view, for an ensemble only.
         mean_class: the mean accuracy per class; None if all classes have the same size.
-        copies: the number of test videos that are copies of training videos; None if there are none.
+        left_out: the number of further test videos, which do not count because the training has seen them.
+        seen: in a split that stays whole, the number of its test videos that were pretrained on.
+        copies: in such a split, the number of those that are copies of training videos; None if none is.
         top1_without_copies: the accuracy on the others; None if no video is a copy, or all are.
         same_scene: like ``copies``, but also counting test videos that show the scene of a training video.
         top1_without_same_scene: the accuracy without these.
@@ -85,6 +99,8 @@ class Result:
     recall: Mapping[int, Fraction] = field(default_factory=dict)
     weights: Mapping[str, float] = field(default_factory=dict)
     mean_class: Fraction | None = None
+    left_out: int | None = None
+    seen: int | None = None
     copies: int | None = None
     top1_without_copies: Fraction | None = None
     same_scene: int | None = None
@@ -112,7 +128,7 @@ class Result:
         row |= {key: getattr(self, key) for key in OPTIONAL if getattr(self, key) is not None}
         if self.tradeoffs:
             row["tradeoffs"] = {
-                name: asdict(tradeoff) | {"views": list(tradeoff.views)}
+                name: {"views": list(tradeoff.views), "cost": tradeoff.cost, "top1": tradeoff.top1}
                 for name, tradeoff in self.tradeoffs.items()
             }
         if self.groups:

@@ -1,7 +1,7 @@
 """Tests the classifier of several labels on a split, and collects the splits into one result."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from statistics import fmean
 from typing import Self
@@ -76,6 +76,11 @@ class LabelScores:
             thresholds = {name: document["thresholds"][name] for name in arrays["classes"].tolist()}
             task = as_type(Task, document["task"])
             return cls(task, document["weights"], thresholds, arrays["ids"].tolist(), arrays["scores"])
+
+    def without(self, left_out: Collection[str]) -> Self:
+        """Return the scores of all videos but some."""
+        rows = [row for row, clip in enumerate(self.ids) if clip not in left_out]
+        return replace(self, ids=[self.ids[row] for row in rows], scores_NC=self.scores_NC[rows])
 
     def by_video(self) -> dict[str, dict[str, float]]:
         """Return the score of each label, by video."""

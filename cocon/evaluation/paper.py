@@ -10,7 +10,7 @@ stage 1. All other differences from the paper are listed beside the figure. A pa
 key ``classes`` chooses gets no published figures, and a copy with other classes gets them with a note.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import asdict, dataclass, replace
 from statistics import mean
 from typing import Any
@@ -30,6 +30,8 @@ SOURCES = {
 #: The number of UCF101's classes that share at least 4 of their 5 nearest classes in all views (P, section
 #: 4.4).
 AGREEING_CLASSES = {"cocon": 41, "cpc": 10}
+#: The name of a mean over all splits, though the encoders of one were pretrained on the others' test videos.
+CONVENTION = "the paper's convention"
 #: The name of our pretraining that corresponds to each published method.
 OURS = {"random initialisation": "random", "DPC": "stage1", "CPC": "cpc", "CoCon": "cocon"}
 #: The published networks by ``layers``. All have the encoder resnet2d3d, width 64 and 256 features.
@@ -152,11 +154,11 @@ class PaperCell:
         published: the published figure.
         ours: our mean accuracy over ``splits``, a fraction.
         sd: its standard deviation over the splits.
-        splits: the splits that were evaluated.
+        splits: the evaluated splits whose test videos the pretraining has not seen.
         coverage: the smallest fraction of a split's test videos that was evaluated.
         differences: how our experiment differs from the paper's.
-        warning: sentences on classes that are not the published ones, and on test videos that the
-            pretraining has seen.
+        warning: a sentence on classes that are not the published ones.
+        convention: our mean over all evaluated splits, as the paper takes it, if some were seen.
     """
 
     published: Published
@@ -166,6 +168,7 @@ class PaperCell:
     coverage: float | None = None
     differences: tuple[str, ...] = ()
     warning: str = ""
+    convention: float | None = None
 
     def row(self) -> dict[str, Any]:
         """Return the cell as a flat mapping that JSON and CSV can hold."""
@@ -178,6 +181,7 @@ class PaperCell:
             "coverage": self.coverage,
             "differences": "; ".join(self.differences),
             "warning": self.warning,
+            "paper_convention": self.convention,
         }
 
 
@@ -192,8 +196,11 @@ def figures_beside(kind: str, protocol: str, setting: Setting | None) -> list[Pu
     return figures
 
 
-def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]:
-    """Return the published figures that have a result of ours in ``setting``, in the order of the paper."""
+def cells_beside(results: Iterable[Result], setting: Setting, seen: Collection[str] = ()) -> list[PaperCell]:
+    """Return the published figures that have a result of ours in ``setting``, in the order of the paper.
+
+    ``seen`` are the splits whose test videos were pretrained on.
+    """
     tuned = [result for result in results if result.task.protocol == "finetune"]
     differences = ("not recorded",) if setting.differences is None else setting.differences
     cells = []
@@ -201,12 +208,19 @@ def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]
         ours = [r for r in tuned if (r.task.pretraining, r.task.view) == (OURS[figure.model], figure.judged)]
         if "split 1" in figure.note:
             ours = [result for result in ours if result.task.split == "1"]
-        if ours:
-            accuracies = [result.top1 for result in ours]
-            splits = tuple(dict.fromkeys(result.task.split for result in ours))
-            coverage = min(result.coverage for result in ours)
-            cell = PaperCell(figure, mean(accuracies), deviation(accuracies), splits, coverage, differences)
-            cells.append(replace(cell, warning=setting.note_on_classes))
+        if not ours:
+            continue
+        cell = PaperCell(figure, differences=differences, warning=setting.note_on_classes)
+        unseen = [result for result in ours if not figure.pretrained_on or result.task.split not in seen]
+        if len(unseen) < len(ours):
+            cell = replace(cell, convention=mean(result.top1 for result in ours))
+        if accuracies := [result.top1 for result in unseen]:
+            splits = tuple(dict.fromkeys(result.task.split for result in unseen))
+            coverage = min(result.coverage for result in unseen)
+            cell = replace(
+                cell, ours=mean(accuracies), sd=deviation(accuracies), splits=splits, coverage=coverage
+            )
+        cells.append(cell)
     return cells
 
 

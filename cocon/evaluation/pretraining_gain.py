@@ -1,13 +1,13 @@
 """What pretraining adds to the whole model, compared with the same views and untrained encoders."""
 
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 
 from cocon.evaluation.accuracy_table import Accuracy, AccuracyTable, grouped
+from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.intervals import Hits
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paired import PairedDifference, compare, hits_of
-from cocon.evaluation.scores import hits_in, read_scores
+from cocon.evaluation.scores import hits_in
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import ENSEMBLE
 
@@ -16,7 +16,7 @@ Gains = dict[str, dict[str, PairedDifference]]
 
 
 def pretraining_gains(
-    results: Sequence[Result], scores: Mapping[Task, Path], groups: Mapping[str, str]
+    results: Sequence[Result], scores: Mapping[Task, ScoreFile], groups: Mapping[str, str]
 ) -> Gains:
     """Compare the cells of all views, or of the only one, with the untrained cell, on the same test videos.
 
@@ -64,10 +64,10 @@ def gain_sentence(pretrained: Accuracy, gain: PairedDifference, table: AccuracyT
     )
 
 
-def hits_of_rows(rows: Sequence[Result], scores: Mapping[Task, Path]) -> Hits:
+def hits_of_rows(rows: Sequence[Result], scores: Mapping[Task, ScoreFile]) -> Hits:
     """Read the hits behind some rows of one encoder; raises DatasetError if a file is missing or damaged."""
     repetitions = {}
     for row in rows:
-        arrays = read_scores(scores[row.task])
+        arrays = scores[row.task].read()
         repetitions[row.task.seed, row.task.split] = (arrays["ids"].tolist(), hits_in(arrays))
     return hits_of(repetitions)

@@ -63,7 +63,11 @@ class ClassScores:
         Raises:
             DatasetError: The file is missing, damaged or holds no class probabilities.
         """
-        arrays = read_scores(path, "probabilities")
+        return cls.of_arrays(read_scores(path, "probabilities"))
+
+    @classmethod
+    def of_arrays(cls, arrays: Mapping[str, np.ndarray]) -> ClassScores:
+        """Build the scores from the result of `read_scores`."""
         return cls(
             task=as_type(Task, json.loads(str(arrays["task"]))),
             ids=arrays["ids"].tolist(),
@@ -161,12 +165,12 @@ def write_result(
         tradeoffs=tradeoffs or {},
         groups=interval.groups,
     )
-    _save(output.with_suffix(".npz"), scores, groups)
+    _save(output.with_suffix(".npz"), scores, groups, result.tradeoffs)
     write_json(output, result.row())
     return result
 
 
-def _save(path: Path, scores: Scores, groups: Mapping[str, str]) -> None:
+def _save(path: Path, scores: Scores, groups: Mapping[str, str], rivals: Mapping[str, Tradeoff]) -> None:
     """Write what all scores have, the arrays of their kind and a checksum of it all, atomically."""
     arrays = {
         "ids": np.array(scores.ids),
@@ -179,6 +183,9 @@ def _save(path: Path, scores: Scores, groups: Mapping[str, str]) -> None:
         "chance": np.array(scores.chance),
         "task": np.array(json.dumps(asdict(scores.task))),
     }
+    for name, rival in rivals.items():
+        arrays[f"ids_of_{name}"] = np.array(list(rival.answers), str)
+        arrays[f"hits_of_{name}"] = np.array(list(rival.answers.values()), bool)
     arrays[CHECKSUM] = np.array(checksum_of_arrays(arrays))
     with atomic_path(path) as temporary:
         np.savez_compressed(temporary, allow_pickle=False, **arrays)
@@ -213,10 +220,19 @@ def groups_of(scores: Mapping[str, np.ndarray], known: Mapping[str, str]) -> dic
     return {video: known.get(video) or group for video, group in zip(ids, stored, strict=True)}
 
 
-def hits_in(scores: Mapping[str, np.ndarray]) -> np.ndarray:
-    """Return whether each test video is correct, bool (n,), given the result of `read_scores`."""
+def hits_in(scores: Mapping[str, np.ndarray], nearest: int = 1) -> np.ndarray:
+    """Return whether each test video is correct, bool (n,), given the result of `read_scores`.
+
+    In a retrieval, one of so many ``nearest`` videos has to be of its class.
+    """
     if "neighbours" in scores:
-        predicted_N = scores["gallery_labels"][scores["neighbours"][:, 0]]
-    else:
-        predicted_N = scores["probabilities"].argmax(1)
-    return np.asarray(predicted_N == scores["labels"])
+        found_NK = scores["gallery_labels"][scores["neighbours"][:, :nearest]]
+        return np.asarray((found_NK == scores["labels"][:, None]).any(1))
+    return np.asarray(scores["probabilities"].argmax(1) == scores["labels"])
+
+
+def answers_of_rival(scores: Mapping[str, np.ndarray], name: str) -> dict[str, bool]:
+    """Return whether the classifier of a tradeoff is right on each test video; nothing if that is unknown."""
+    if f"ids_of_{name}" not in scores:
+        return {}
+    return dict(zip(scores[f"ids_of_{name}"].tolist(), scores[f"hits_of_{name}"].tolist(), strict=True))

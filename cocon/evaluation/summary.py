@@ -23,13 +23,14 @@ from cocon.evaluation.audit import Duplicates, without_advice
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_warnings
 from cocon.evaluation.comparison import Comparison
+from cocon.evaluation.gate import Gate, ScoreFile
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.intervals import Sample, accuracy_interval
 from cocon.evaluation.metrics import OPTIONAL, Result, Task, deviation, mean_class_accuracy, ranks_of
 from cocon.evaluation.multi_label import MultiLabelResult
-from cocon.evaluation.paper import PaperCell, Setting, cells_beside
+from cocon.evaluation.paper import CONVENTION, PaperCell, Setting, cells_beside
 from cocon.evaluation.pretraining_gain import Gains, gain_sentence
-from cocon.evaluation.scores import groups_of, hits_in, read_scores
+from cocon.evaluation.scores import groups_of, hits_in
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
 from cocon.migrations.evaluations import upgraded_summary
@@ -41,6 +42,8 @@ _HINT_IF_MISSING = "run the evaluation first"
 _HINT_IF_DAMAGED = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
+#: The parts of a summary that its file has unless they are empty.
+_IF_ANY = ("seen", "left_out", "notes", "warnings", "label_issues", "no_accuracy", "protocol", "agreements")
 
 
 @dataclass(frozen=True)
@@ -49,7 +52,8 @@ class Summary:
 
     Attributes:
         results: The rows.
-        seen: For each split, how many test videos the encoders were pretrained on, and how many it has.
+        seen: For each split that stays whole although the encoders were pretrained on test videos, how many
+            these are, and how many it has.
         notes: Sentences on failed trainings and on supervised initial weights.
         setting: Which published figures are comparable; None: none are shown.
         label_issues: How many labels the audit doubts.
@@ -60,6 +64,7 @@ class Summary:
         multi_label: The result of clips that may have several labels, which has no rows.
         agreements: How well the views agree on related classes, by pretraining, where some are compared.
         comparisons: The main pretraining beside CPC, and beside that of the data set under ``based_on``.
+        left_out: By split, the test clips that no figure counts, because the training has seen them.
     """
 
     results: list[Result]
@@ -74,6 +79,12 @@ class Summary:
     multi_label: MultiLabelResult | None = None
     agreements: dict[str, float] = field(default_factory=dict)
     comparisons: list[Comparison] = field(default_factory=list)
+    left_out: dict[str, list[str]] = field(default_factory=dict)
+
+    @property
+    def gate(self) -> Gate:
+        """The gate through which the scores behind these figures are read."""
+        return Gate(self.left_out)
 
     @property
     def own(self) -> bool:
@@ -103,15 +114,21 @@ class Summary:
         return sentences
 
     @property
-    def reported(self) -> list[Result]:
-        """The rows of the headline and the tables.
-
-        Splits whose test videos the pretraining has seen would flatter a mean, so they are left out unless
-        there are no others.
-        """
+    def unseen(self) -> list[Result]:
+        """The rows of the splits whose test videos are all new to the encoders."""
         if all(row.task.pretraining == RANDOM for row in self.results):
             return self.results
-        return [row for row in self.results if row.task.split not in self.seen] or self.results
+        return [row for row in self.results if row.task.split not in self.seen]
+
+    @property
+    def reported(self) -> list[Result]:
+        """The rows of the headline and the tables. If none is unseen, the headline's title says so."""
+        return self.unseen or self.results
+
+    @property
+    def _name_of_seen(self) -> str:
+        """What a figure is called whose test videos were pretrained on."""
+        return "transductive" if self.own else CONVENTION
 
     def headline(self, pretraining: str = "") -> Headline:
         """Return the result of a pretraining, by default of the main one. There must be results."""
@@ -119,6 +136,8 @@ class Summary:
         headline = Headline(self.reported, pretraining, [cell.published for cell in cells], self.protocol)
         if self.own and self.by_class and self.is_main(pretraining):
             headline.class_mean = self.by_class.mean
+        if not self.unseen:
+            headline.title += f", {self._name_of_seen}"
         return headline
 
     def is_main(self, pretraining: str) -> bool:
@@ -185,25 +204,23 @@ class Summary:
 
     @property
     def seen_note(self) -> str:
-        """The sentence on test videos in our pretraining, and another if splits are left out for them."""
-        note = seen_sentence(self.seen)
-        if len(self.reported) == len(self.results):
-            return note
-        splits = in_order({row.task.split for row in self.reported})
-        noun = "splits" if len(splits) > 1 else "split"
-        return f"{note} So the result is for {noun} {listed_splits(splits)} only; summary.csv has all splits."
+        """The sentences on the test videos that the training has seen, and on what follows from that."""
+        sentences = [self.gate.note, seen_sentence(self.seen)]
+        if len(self.reported) < len(self.results):
+            headline = self.headline()
+            splits = in_order({row.task.split for row in self.reported})
+            noun = "splits" if len(splits) > 1 else "split"
+            of_all = Headline(self.results, headline.pretraining, protocol=headline.table.protocol)
+            sentences.append(
+                f"So the result is for {noun} {listed_splits(splits)} only; summary.csv has all splits. "
+                f"Their mean ({self._name_of_seen}) is {100 * of_all.accuracy.value:.1f} %."
+            )
+        return " ".join(filter(None, sentences))
 
     @property
     def published(self) -> list[PaperCell]:
         """The published figures that stand beside results of ours."""
-        if not self.setting:
-            return []
-        cells = []
-        for cell in cells_beside(self.results, self.setting):
-            seen = {split: counts for split, counts in self.seen.items() if split in cell.splits}
-            on_seen = seen_sentence(seen) if cell.published.pretrained_on else ""
-            cells.append(replace(cell, warning=f"{cell.warning} {on_seen}".strip()))
-        return cells
+        return cells_beside(self.results, self.setting, self.seen) if self.setting else []
 
 
 def read_results(paths: Iterable[Path]) -> dict[Path, Result]:
@@ -227,7 +244,7 @@ def read_results(paths: Iterable[Path]) -> dict[Path, Result]:
     return dict(sorted(results.items(), key=lambda entry: position(entry[1])))
 
 
-def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
+def reviewed(result: Result, scores: ScoreFile, duplicates: Duplicates) -> Result:
     """Return the result with its baseline, mean accuracy per class, and accuracies without duplicates.
 
     Args:
@@ -238,9 +255,9 @@ def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
     Raises:
         DatasetError: The file is damaged.
     """
-    if not scores.is_file():
+    if not scores.path.is_file():
         return result
-    arrays = read_scores(scores)
+    arrays = scores.read()
     ids = arrays["ids"].tolist()
     labels_N = arrays["labels"]
     hits_N = hits_in(arrays)
@@ -257,7 +274,7 @@ def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
     return replace(result, **figures)
 
 
-def with_intervals(summary: Summary, scores: Mapping[Task, Path], groups: Mapping[str, str]) -> Summary:
+def with_intervals(summary: Summary, scores: Mapping[Task, ScoreFile], groups: Mapping[str, str]) -> Summary:
     """Return the summary with intervals that are computed anew, of each row and of the means over splits.
 
     Splits may share videos and groups, so a mean's interval cannot be derived from those of its rows.
@@ -273,12 +290,12 @@ def with_intervals(summary: Summary, scores: Mapping[Task, Path], groups: Mappin
     reported = {row.task for row in summary.reported}
     revised = {}
     for rows in grouped(summary.results, lambda row: replace(row.task, split="", seed=0)).values():
-        if not all(scores[row.task].is_file() for row in rows):
+        if not all(scores[row.task].path.is_file() for row in rows):
             continue
         hits = {}
         tested_groups: dict[str, str] = {}
         for row in rows:
-            arrays = read_scores(scores[row.task])
+            arrays = scores[row.task].read()
             tested_groups |= groups_of(arrays, groups)
             hits[row.task] = dict(zip(arrays["ids"].tolist(), hits_in(arrays)[:, None], strict=True))
         averaged = {str(task): hits[task] for task in hits if task in reported}
@@ -299,16 +316,20 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     ranks = [f"r{k}" for k in ranks_of(results)]
     flat = [{**row, "ci95_low": row["ci95"][0], "ci95_high": row["ci95"][1]} for row in rows]
     optional = [key for key in (*OPTIONAL, "groups") if any(key in row for row in rows)]
-    document: dict[str, object] = {"rows": rows, "means": means_over_splits(results)}
+    document: dict[str, object] = {"rows": rows, "means": means_over_splits(summary.unseen)}
+    if len(summary.unseen) < len(results) and not summary.own:
+        document["paper_convention"] = means_over_splits(results)
     if summary.multi_label:
         document["multi_label"] = asdict(summary.multi_label)
+        left_out = {"left_out": sum(map(len, summary.left_out.values()))} if summary.left_out else {}
         labels = [
-            {"label": name, **asdict(label)} for name, label in summary.multi_label.metrics.classes.items()
+            {"label": name, **asdict(label), **left_out}
+            for name, label in summary.multi_label.metrics.classes.items()
         ]
         write_csv(csv, labels, list(labels[0]))
     else:
         write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
-    for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy", "protocol", "agreements"):
+    for key in _IF_ANY:
         if value := getattr(summary, key):
             document[key] = value
     if summary.by_class:

@@ -7,6 +7,7 @@ from pathlib import Path
 from cocon.datasets.manifest import TEST, Video
 from cocon.evaluation.accuracy_table import grouped, ordered
 from cocon.evaluation.comparison import Encoders, compare_encoders
+from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.relations import agreement_on_classes
 from cocon.evaluation.summary import Summary, read_summary
@@ -17,7 +18,7 @@ from cocon.registry.views import view_named
 
 def with_comparisons(
     summary: Summary,
-    scores: Mapping[Task, Path],
+    scores: Mapping[Task, ScoreFile],
     videos: Sequence[Video],
     features: Path | None,
     beside: Path | None,
@@ -44,12 +45,15 @@ def with_comparisons(
     if ours.pretraining not in (RANDOM, STAGE1, CPC):
         comparisons.append(compare_encoders(ours, _encoders(summary, scores, CPC), groups))
     if beside and beside.is_file() and (other := read_summary(beside)).results:
-        their_scores = {row.task: _scores_in(beside.parent, row.task) for row in other.results}
+        their_scores = {
+            row.task: other.gate.scores(_scores_in(beside.parent, row.task), row.task.split)
+            for row in other.results
+        }
         comparisons.append(compare_encoders(ours, _encoders(other, their_scores), groups, beside.parent.name))
     return replace(summary, comparisons=[comparison for comparison in comparisons if comparison.accuracies])
 
 
-def _encoders(summary: Summary, scores: Mapping[Task, Path], pretraining: str = "") -> Encoders:
+def _encoders(summary: Summary, scores: Mapping[Task, ScoreFile], pretraining: str = "") -> Encoders:
     """Return the results of a summary's pretraining, by default of the main one."""
     pretraining = pretraining or main_of(
         ordered("pretraining", (row.task.pretraining for row in summary.results))
@@ -67,10 +71,13 @@ def _scores_in(results: Path, task: Task) -> Path:
 def _agreements(summary: Summary, videos: Sequence[Video], folder: Path) -> dict[str, float]:
     """Measure the agreement of each pretraining's encoders, on the videos that any reported split tests."""
     splits = {row.task.split for row in summary.reported}
+    left_out = {clip for ids in summary.left_out.values() for clip in ids}
     labels = {
         video.id: video.label
         for video in videos
-        if video.label and any(video.splits.get(split) == TEST for split in splits)
+        if video.label
+        and video.id not in left_out
+        and any(video.splits.get(split) == TEST for split in splits)
     }
     agreements = {}
     for pretraining, rows in grouped(summary.reported, lambda row: row.task.pretraining).items():

@@ -14,7 +14,7 @@ from cocon.evaluation.accuracy_table import (
 from cocon.evaluation.class_tables import class_note, class_table
 from cocon.evaluation.comparison import Comparison
 from cocon.evaluation.headline import Headline
-from cocon.evaluation.paper import OURS, SOURCES, PaperCell
+from cocon.evaluation.paper import CONVENTION, OURS, SOURCES, PaperCell
 from cocon.evaluation.summary import Summary
 from cocon.text.words import counted
 
@@ -134,10 +134,17 @@ def format_cells(cells: Sequence[PaperCell]) -> str:
         cover = "" if cell.coverage is None else f"{100 * cell.coverage:.0f} %"
         figures = [f"{100 * figure.accuracy:.1f}", _ours_text(cell), ", ".join(cell.splits), cover]
         table.append([source(figure.dataset).title, name, *setting, *figures])
+    has_convention = any(cell.convention is not None for cell in cells)
+    if has_convention:
+        means = ["" if cell.convention is None else f"{100 * cell.convention:.1f}" for cell in cells]
+        table = [[*row, text] for row, text in zip(table, [CONVENTION, *means], strict=True)]
     sources = "; ".join(SOURCES[key] for key in dict.fromkeys(cell.published.source for cell in cells))
     width = terminal_width()
     title = "Fine-tuning and published figures, top-1, %"
     lines = [title, _fitted(table, width), wrapped([f"published: {sources}"], width)]
+    if has_convention:
+        about = f"{CONVENTION}: the mean of all splits, though the encoders have seen test videos of some"
+        lines.append(wrapped([about], width))
     if differences := dict.fromkeys(line for cell in cells for line in cell.differences):
         lines += ["differences from the paper:", *(f"  {line}" for line in differences)]
     lines += authors_code.in_brief()

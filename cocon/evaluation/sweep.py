@@ -6,6 +6,7 @@ from pathlib import Path
 
 from cocon.evaluation.ablation import FIRST_VARIANT, AblationResult, gather, read_hits
 from cocon.evaluation.accuracy_table import rank
+from cocon.evaluation.gate import Gate
 from cocon.evaluation.paired import compare
 from cocon.evaluation.summary import read_results
 
@@ -25,6 +26,7 @@ def gather_sweep(
     sizes: Sequence[Path],
     groups: Mapping[str, str],
     seen: dict[str, tuple[int, int]],
+    gate: Gate,
 ) -> AblationResult:
     """Return the cells of all variants, with their paired differences to the same cell of the first.
 
@@ -35,19 +37,22 @@ def gather_sweep(
         sizes: what ``cocon sizes`` wrote, a file per split.
         groups: the group of each test video; a video without one is its own group.
         seen: by split, how many test videos the encoders were pretrained on, and of how many.
+        gate: the single test videos that do not count.
 
     Raises:
         DatasetError: a file cannot be used.
     """
-    first_results = read_results(variants[0].metrics)
-    first_hits, tested_groups = read_hits(first_results, groups)
+    first_results = gate.results(read_results(variants[0].metrics))
+    first_hits, tested_groups = read_hits(first_results, groups, seen, gate)
     cells = []
     rows = []
     relations = []
     for variant in variants:
-        ablation = gather(variant.metrics, variant.relations, variant.neighbours, sizes, groups, seen)
-        own_results = read_results(path for path in variant.metrics if path not in first_results)
-        own_hits, _ = read_hits(own_results, groups)
+        ablation = gather(variant.metrics, variant.relations, variant.neighbours, sizes, groups, seen, gate)
+        own_results = gate.results(
+            read_results(path for path in variant.metrics if path not in first_results)
+        )
+        own_hits, _ = read_hits(own_results, groups, seen, gate)
         for cell in ablation.cells:
             key = (cell.measure, cell.pretraining, cell.view)
             comparisons = cell.comparisons

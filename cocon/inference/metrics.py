@@ -23,6 +23,10 @@ from cocon.text.words import counted
 log = logging.getLogger(__name__)
 
 
+class AllSeenError(DatasetError):
+    """A model has learned from all the footage that it is to be scored on."""
+
+
 class _Answer(NamedTuple):
     """The true and the predicted label of a video, and its group; "" if it has none."""
 
@@ -63,16 +67,36 @@ def warn_if_unknown(learned: Learned | None) -> None:
     log.warning("%s: if any of them is among these, the accuracy is too high", cause)
 
 
-def warn_of_learned(learned: int, videos: int, accuracy_of_others: float | None) -> None:
-    """Say that ``learned`` of the scored ``videos`` were training videos, and how the others fare."""
-    if accuracy_of_others is None:
-        consequence = "so the accuracy says nothing about new ones"
-    else:
-        others = f"on the other {videos - learned:,} it is {100 * accuracy_of_others:.1f} %"
-        consequence = f"so the overall accuracy is too high; {others}"
-    log.warning(
-        "the model was trained on %s of the %s, %s", f"{learned:,}", counted(videos, "video"), consequence
+def all_seen(amount: str) -> AllSeenError:
+    """Return the error for a model that has learned from the whole ``amount``, such as "3 videos"."""
+    return AllSeenError(
+        f"there is no accuracy, since the model was trained on all of this footage ({amount})",
+        "score it on footage that was not in its project; the report has the accuracy of that project",
     )
+
+
+def left_out_in_words(amount: str) -> str:
+    """Return the sentence beside a figure on the ``amount`` of footage that it does not count."""
+    return f"left out: {amount} that the model was trained on, with labels or without"
+
+
+def unseen_labels(true: Sequence[Any], is_learned: Sequence[bool] | None) -> tuple[list[Any], int | None]:
+    """Let only new videos into a figure: take their true labels from those that the model has learned.
+
+    Returns:
+        The labels, with None for these, and how many they are; None if ``is_learned`` is unknown.
+
+    Raises:
+        AllSeenError: there are labelled videos, but no new one.
+    """
+    if is_learned is None:
+        return list(true), None
+    labels = [None if is_seen else label for label, is_seen in zip(true, is_learned, strict=True)]
+    new = sum(label not in (None, "") for label in labels)
+    learned = sum(label not in (None, "") for label in true) - new
+    if learned and not new:
+        raise all_seen(counted(learned, "video"))
+    return labels, learned
 
 
 def classification_metrics(
@@ -82,7 +106,7 @@ def classification_metrics(
     is_learned: Sequence[bool] | None = None,
     groups: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Compute accuracies, from 0 to 1, over the videos that have a true label.
+    """Compute accuracies, from 0 to 1, over the new videos that have a true label.
 
     A video that could not be read (its prediction is None), or is of an unknown class, counts as wrong.
 
@@ -90,19 +114,20 @@ def classification_metrics(
         true: the true label of each video, or None.
         predicted: the predicted label of each video.
         classes: the labels that the model knows.
-        is_learned: whether the model was fitted on each video, which gives a warning; None: unknown.
+        is_learned: whether the model was fitted on each video, which then does not count; None: unknown.
         groups: the group of each video, such as its person; "" for one that is independent of the others.
 
     Returns:
         ``n``, ``accuracy`` with its 95 % ``interval`` and the number of ``groups`` behind that,
         ``balanced_accuracy``, and by label ``classes``: ``n``, ``precision``, ``recall`` and ``f1``; None
         where nothing was predicted or true.
-        ``learned`` is the number of training videos among the ``n``, and ``others`` has the former keys for
-        the rest. Both are None if that is unknown, and ``others`` also if there is no other video.
+        ``learned`` is the number of videos that are left out, and ``others`` has the former keys once more.
+        Both are None if that is unknown.
 
     Raises:
-        DatasetError: no video has a label.
+        DatasetError: no new video has a label.
     """
+    true, learned = unseen_labels(true, is_learned)
     answers = [_Answer(*row) for row in zip(true, predicted, groups or [""] * len(true), strict=True)]
     labelled = [number for number, label in enumerate(true) if label is not None]
     if not labelled:
@@ -110,13 +135,7 @@ def classification_metrics(
     metrics = _accuracies([answers[number] for number in labelled], classes)
     if unknown := [label for label in metrics["classes"] if label not in classes]:
         log.warning("the model has no class %s: counted as wrong", printable(", ".join(map(repr, unknown))))
-    if is_learned is None:
-        return metrics | {"learned": None, "others": None}
-    new = [answers[number] for number in labelled if not is_learned[number]]
-    others = _accuracies(new, classes) if new else None
-    if learned := len(labelled) - len(new):
-        warn_of_learned(learned, len(labelled), others["accuracy"] if others else None)
-    return metrics | {"learned": learned, "others": others}
+    return metrics | {"learned": learned, "others": None if learned is None else metrics}
 
 
 def _accuracies(answers: Sequence[_Answer], classes: Sequence[Any]) -> dict[str, Any]:
@@ -154,9 +173,8 @@ def describe(metrics: dict[str, Any]) -> str:
     """Format the result of :func:`classification_metrics` for the terminal."""
     remark = "; the model was given none of these labels" if metrics["learned"] == 0 else ""
     text = _table_and_accuracy(metrics, remark)
-    if metrics["learned"] and metrics["others"]:
-        heading = f"without the {counted(metrics['learned'], 'video')} that the model was trained on:"
-        return f"{text}\n\n{heading}\n{_table_and_accuracy(metrics['others'])}"
+    if metrics["learned"]:
+        text += f"\n{left_out_in_words(counted(metrics['learned'], 'video'))}"
     return text
 
 

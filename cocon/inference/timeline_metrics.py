@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from cocon.datasets.labels.sets import class_named
+from cocon.inference.metrics import all_seen, left_out_in_words
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, duration, printable
@@ -52,31 +53,28 @@ class TimelineMetrics(NamedTuple):
 
 
 class ScoredTimelines(NamedTuple):
-    """The accuracy of timelines in all annotated time, and in that which the model has not learned.
+    """The accuracy of timelines in the annotated time that is new to the model.
 
     Attributes:
-        whole: the metrics of all annotated time.
-        learned: the seconds of it that the model was fitted on; None if that is unknown.
-        others: the metrics of the rest; None if there is none, or if it is unknown.
+        new: the metrics of that time.
+        learned: the annotated seconds that are left out; None if the model does not know what it has learned.
     """
 
-    whole: TimelineMetrics
+    new: TimelineMetrics
     learned: float | None
-    others: TimelineMetrics | None
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the model's figures, with the keys ``learned`` and ``others``."""
-        others = self.others.model.model_dump(mode="json") if self.others else None
-        return self.whole.model.model_dump(mode="json") | {"learned": self.learned, "others": others}
+        """Return the model's figures, with ``learned``, and once more as ``others`` if that is known."""
+        figures = self.new.model.model_dump(mode="json")
+        return figures | {"learned": self.learned, "others": None if self.learned is None else figures}
 
     def describe(self) -> str:
         """Format the metrics as tables for the terminal."""
         if self.learned == 0:
-            return f"all of this time is new to the model:\n{self.whole.describe()}"
-        if self.learned and self.others:
-            heading = f"without the {duration(self.learned)} that the model was trained on:"
-            return f"{self.whole.describe()}\n\n{heading}\n{self.others.describe()}"
-        return self.whole.describe()
+            return f"all of this time is new to the model:\n{self.new.describe()}"
+        if self.learned:
+            return f"{self.new.describe()}\n{left_out_in_words(duration(self.learned))}"
+        return self.new.describe()
 
 
 def scored_timelines(
@@ -85,7 +83,11 @@ def scored_timelines(
     classes: Sequence[str],
     learned: Learned | None,
 ) -> ScoredTimelines:
-    """Return the :func:`timeline_metrics`, and warn if the model has ``learned`` some of that time."""
+    """Return the :func:`timeline_metrics` of the time that the model has not ``learned``.
+
+    Raises:
+        AllSeenError: there is no such time.
+    """
     labels = {row.label for rows in annotated.values() for row in rows} - {NONE}
     spelled = {label: class_named(label, classes) for label in labels}
     annotated = {
@@ -94,22 +96,18 @@ def scored_timelines(
     }
     if unknown := _unknown_classes(annotated, classes):
         log.warning("the model has no class %s: counted as missed", printable(", ".join(map(repr, unknown))))
-    whole = timeline_metrics(annotated, results, classes)
     if learned is None:
-        return ScoredTimelines(whole, None, None)
+        return ScoredTimelines(timeline_metrics(annotated, results, classes), None)
     new = learned.other_time(annotated)
-    if new == annotated:
-        return ScoredTimelines(whole, 0.0, whole)
-    others = timeline_metrics(new, results, classes) if new else None
-    seconds = whole.model.seconds
-    consequence = "so the figures say nothing about new recordings"
-    if others:
-        seconds -= others.model.seconds
-        accuracy = f"{100 * others.model.frame_accuracy:.1f} %"
-        consequence = f"so the overall figures are too high; the frame accuracy of the rest is {accuracy}"
-    amount = f"{duration(seconds)} of the annotated {duration(whole.model.seconds)}"
-    log.warning("the model was trained on %s, %s", amount, consequence)
-    return ScoredTimelines(whole, seconds, others)
+    if not new:
+        raise all_seen(duration(_seconds(annotated)))
+    return ScoredTimelines(timeline_metrics(new, results, classes), _seconds(annotated) - _seconds(new))
+
+
+def _seconds(annotated: Mapping[Path, Sequence[Event]]) -> float:
+    """Return the length of all annotated time. Events may overlap."""
+    spans = (merged(np.array([(row.start, row.end) for row in rows])) for rows in annotated.values())
+    return float(sum(np.diff(spans_K2).sum() for spans_K2 in spans))
 
 
 def _unknown_classes(annotated: Mapping[Path, Sequence[Event]], classes: Sequence[str]) -> list[str]:

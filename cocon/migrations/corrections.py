@@ -6,7 +6,13 @@ An entry here is the one way in which a correction reaches a finished project, a
 from collections.abc import Mapping
 from typing import Any
 
-from cocon.migrations import faults_of_evaluations, faults_of_readers, faults_of_trainings, faults_of_views
+from cocon.migrations import (
+    faults_of_evaluations,
+    faults_of_figures,
+    faults_of_readers,
+    faults_of_trainings,
+    faults_of_views,
+)
 from cocon.migrations.correction import Correction
 
 CORRECTIONS: tuple[Correction, ...] = (
@@ -14,6 +20,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     *faults_of_views.CORRECTIONS,
     *faults_of_trainings.CORRECTIONS,
     *faults_of_evaluations.CORRECTIONS,
+    *faults_of_figures.CORRECTIONS,
 )
 
 

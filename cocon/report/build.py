@@ -15,6 +15,7 @@ from cocon.registry.report_sections import TEST_VIDEOS, VIDEOS, ReportSection, a
 from cocon.report.inputs import Inputs, Missing
 from cocon.report.sections import (
     accuracy,
+    duplicates,
     labels,
 )
 from cocon.report.style import asset, style_sheet
@@ -84,6 +85,8 @@ def _entry_of(module: ModuleType, inputs: Inputs) -> ReportSection | None:
     if module is labels and inputs.summary.public:  # there is nothing to do about official labels
         return entry._replace(title=entry.short_title)
     has_test_videos = inputs.settings.recipe.evaluation.of_clips and not inputs.summary.no_accuracy
+    if module is duplicates and inputs.summary.left_out:  # they may be why there is no accuracy
+        has_test_videos = True
     if entry.needs == TEST_VIDEOS and (inputs.summary.multi_label or not has_test_videos):
         return None
     return entry._replace(title=entry.title.replace("video", inputs.noun))

@@ -16,7 +16,6 @@ from cocon.datasets.manifest import TEST, Video, in_order, read_manifest
 from cocon.errors import CoConError, DatasetError
 from cocon.evaluation.accuracy_table import Accuracy, is_published, ordered
 from cocon.evaluation.audit import Audit, read_audit
-from cocon.evaluation.scores import read_scores
 from cocon.evaluation.summary import Summary, read_summary
 from cocon.features.clips.table import Features, read_features
 from cocon.files.checked import in_short
@@ -246,7 +245,12 @@ class Inputs:
         paths = sorted(folder.glob(f"{protocol}_split*.npz"))
         if not paths:
             raise DatasetError(f"there is no {protocol}_split*.npz in {folder}")
-        return paths[0].stem.split("_split", 1)[1], read_scores(paths[0])
+        for path in paths:
+            split = path.stem.split("_split", 1)[1]
+            arrays = self.summary.gate.scores(path, split).read()
+            if len(arrays["ids"]):
+                return split, arrays
+        raise DatasetError("the training has seen all test videos")
 
     def split_names(self) -> Sequence[str]:
         """Return the names of the manifest's splits, in their order."""
@@ -264,7 +268,9 @@ class Inputs:
             for name in names
             if any(video.splits.get(name) == TEST and video.label for video in self.videos.values())
         ]
-        return labelled_split(list(self.videos.values()), (tested or names or ["1"])[0])
+        return self.summary.gate.split(
+            labelled_split(list(self.videos.values()), (tested or names or ["1"])[0])
+        )
 
     def features(self, pretraining: str, views: Iterable[str]) -> dict[str, Features]:
         """Return the features of the labelled videos by view; each file is read only once.

@@ -202,7 +202,7 @@ def test_the_size_of_frames_stands_there_where_it_differs(tables: Tables) -> Non
 
 def test_what_the_encoders_have_seen_is_said(tables: Tables) -> None:
     said = "Pretraining included test videos, without their labels (transductive): all of split 2."
-    assert tables(ALL, "--seen", '{"2": [40, 40]}')[-1] == said
+    assert tables(ALL, "--seen", '{"2": [40, 40]}')[-1].startswith(said)
 
 
 def test_how_alike_the_videos_of_a_class_are(tables: Tables) -> None:

@@ -54,18 +54,16 @@ def summarised(capsys: pytest.CaptureFixture[str], *metrics: object) -> str:
 
 
 @pytest.mark.parametrize("change", [np.copy, recoded])
-def test_copies_of_all_training_videos_are_said_at_the_accuracy(
+def test_copies_of_all_training_videos_leave_no_accuracy(
     change: Callable[[np.ndarray], np.ndarray], capsys: pytest.CaptureFixture[str]
 ) -> None:
     clips = {f"{n}": ("ab"[n % 2], "train", scene(n, n, 12)) for n in range(1, 17)}
     clips |= {f"<b>{n}@0.000-1.200": (c, "test", list(map(change, f))) for n, (c, _, f) in clips.items()}
     text = evaluated(clips, np.vstack([np.eye(16)] * 2), capsys)
-    warning = "Warning: 16 of 16 test videos are copies of training videos. No other test video is left"
-    assert "100.0 %" in text
-    assert warning in text
+    assert text.startswith("There is no accuracy. Left out of all figures: 16 test clips")
+    assert "%" not in text
     copies = read_audit(Path("audit.json")).duplicates["1"].copies
     assert copies == {f"<b>{n}@0.000-1.200": f"{n}" for n in range(1, 17)}
-    assert shown(accuracy, Inputs(Path())).texts(".warning")[0].startswith(warning)
     page = shown(duplicates, Inputs(Path()))
     assert (len(page.all("img")), len(page.rows())) == (6 * 2 * 4, 16)
     assert page.rows()[0][0].startswith("<b>")
@@ -76,9 +74,15 @@ def test_the_accuracy_without_copies_and_without_the_same_scenes(capsys: pytest.
     clips["8"] = ("a", "test", scene(0, 0, 12))
     rows = np.eye(2)[[0, 1] * 4 + [0, 1, 1, 0]]  # the last two are classified wrongly
     text = evaluated(clips, rows, capsys)
-    assert "1 of 4 test videos is a copy of a training video. On the other test videos" in text
-    assert "the accuracy is 33.3 %" in text
-    assert Path("summary.csv").read_text().splitlines()[0].count(",copies,top1_without_copies") == 1
+    assert "pretraining cocon: 33.3 %" in text
+    assert "Left out of all figures: 1 test clip" in text
+    assert "Left out of all figures: 1 test clip" in shown(accuracy, Inputs(Path())).texts(".origin")[0]
+    assert Inputs(Path()).scores("cocon", "rgb", "linear")[1]["ids"].tolist() == ["9", "10", "11"]
+    assert ",left_out," in Path("summary.csv").read_text()
+    official = "{kind: hmdb51, pretrained_on: ucf101, layers: [1, 1, 1, 1], pixels: 64, views: 1}"
+    whole = summarised(capsys, METRICS, "--setting", official)
+    assert "pretraining cocon: 50.0 %" in whole
+    assert "1 of 4 test videos is a copy of a training video. On the other test videos" in whole
     for video, warned in (("9", True), ("10", False)):  # only a scene that raises the accuracy
         write_json(Path("audit.json"), {"duplicates": {"1": {"same_scene": {video: "1"}}}})
         assert ("1 of 4 test videos probably shows the same scene" in summarised(capsys, METRICS)) == warned

@@ -209,7 +209,16 @@ def test_splits_that_pretraining_has_seen_are_not_averaged_with_others(
     results = [_result(pretraining, "rgb", "linear", top1, split) for split, top1 in by_split.items()]
     words = " ".join(printed(capsys, "--seen", seen, results=results).split())
     assert f"({table};" in words
-    assert f"pretraining {pretraining}: {result} %" in words
+    name = ", the paper's convention" if "78, 78" in seen else ""
+    assert f"pretraining {pretraining}{name}: {result} %" in words
+    means = [100 * row["top1"] for row in read_json(SUMMARY)["means"]]
+    assert means == ([] if name else [pytest.approx(float(result))])
+    if pretraining == "cocon" and seen != "{}":
+        assert read_json(SUMMARY)["paper_convention"][0]["top1"] == pytest.approx(0.5)
+        assert [bool(row["seen"]) for row in read_csv(Path("summary.csv"))] == [
+            f"{n}:" in seen for n in "123"
+        ]
+    assert ("Their mean (the paper's convention) is 50.0 %" in words) == (result != "50.0")
     assert ("summary.csv has all splits" in words) == (result != "50.0")
     assert len(read_csv(Path("summary.csv"))) == 3
 
@@ -290,18 +299,19 @@ def test_a_part_gets_no_published_figures_and_other_classes_a_note(
 
 
 def test_the_papers_table_keeps_differences_and_seen_test_videos(capsys: pytest.CaptureFixture[str]) -> None:
-    tuned = [_result(name, "rgb", "finetune", 0.5, split) for name in ("random", "cocon") for split in "12"]
+    splits = {"1": 0.5, "2": 0.7}.items()
+    tuned = [_result(name, "rgb", "finetune", top1, n) for name in ("random", "cocon") for n, top1 in splits]
     setting = "kind: ucf101, pretrained_on: ucf101, layers: [2, 2, 2, 2], pixels: 128, views: 4"
     differences = "differences: ['a: 1 (paper: 2)', 'b: 3 (paper: 4)']"
     printed(capsys, "--setting", f"{{{setting}, {differences}}}", "--seen", "{2: [30, 60]}", results=tuned)
     assert run("summary", "--paper", SUMMARY, "--output", "paper.json", "--csv", "paper.csv") == 0
     output = capsys.readouterr().out
     assert "differences from the paper:\n  a: 1 (paper: 2)\n  b: 3 (paper: 4)\n" in output
-    assert "30 of 60 of split 2" in output
+    assert "the paper's convention: the mean of all splits" in output
     untrained, cocon = (row for row in read_csv(Path("paper.csv")) if row["ours"])
     assert cocon["differences"] == "a: 1 (paper: 2); b: 3 (paper: 4)"
-    assert cocon["warning"].endswith("30 of 60 of split 2.")
-    assert not untrained["warning"]
+    assert (cocon["ours"], cocon["splits"], cocon["paper_convention"]) == ("0.5", "1", "0.6")
+    assert (untrained["ours"], untrained["splits"], untrained["paper_convention"]) == ("0.6", "1 2", "")
 
     printed(capsys, "--setting", f"{{{setting}}}", results=tuned)
     assert {row["differences"] for row in read_json(SUMMARY)["published"]} == {"not recorded"}

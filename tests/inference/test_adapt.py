@@ -85,7 +85,7 @@ def test_adapting_again_forgets_the_former_adaptation_and_its_labels(capfd: Capt
     Path("wrong.csv").write_text("".join(["video,label\n", *rows]), encoding="utf-8")
     assert adapt("wrong.csv", output="misled") == 0
     assert "3 clips, 3 of them labelled" in capfd.readouterr().out
-    assert load("misled").evaluate("wrong.csv")["learned"] == 3
+    assert np.isnan(load("misled").score("wrong.csv", CLASSES)), "it has learned them all"
     assert adapt("ward", model="misled", output="again") == 0
     assert adapt("ward", output="misled") == 0
     assert contents("again") == contents("misled")
@@ -98,7 +98,7 @@ def test_a_table_teaches_its_training_rows_and_is_scored_without_its_unused_ones
     assert adapt("ward.csv") == 0
     assert "3 clips, 3 of them labelled" in capfd.readouterr().out
     metrics = load("adapted").evaluate("ward.csv")
-    assert (metrics["n"], metrics["learned"], metrics["others"]["n"]) == (5, 3, 2)
+    assert (metrics["n"], metrics["learned"], metrics["others"]["n"]) == (2, 3, 2)
 
 
 def test_one_uncut_video_is_enough_for_timelines() -> None:

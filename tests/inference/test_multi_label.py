@@ -115,10 +115,14 @@ def test_evaluate_reads_every_table(fitted: cocon.VideoClassifier, form: str) ->
     assert (metrics["n"], metrics["micro_f1"]["value"], metrics["map_without_none"]) == (3, 1, 1)
 
 
-def test_the_output_of_a_prediction_can_be_evaluated(
+def test_the_output_of_a_prediction_is_the_truth_only_once_it_is_checked(
     fitted: cocon.VideoClassifier, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert command("predict", "new", "--model", fitted.folder_, "--output", "a.csv") == 0
+    assert command("predict", "a.csv", "--model", fitted.folder_, "--evaluate") == 2
+    assert "a.csv has only predictions, which nobody has corrected" in capsys.readouterr().err
+    with Path("a.csv").open("a") as checked:
+        checked.write("\n")
     assert command("predict", "a.csv", "--model", fitted.folder_, "--evaluate") == 0
     assert "mAP on 3 clips: 100.0 %" in capsys.readouterr().out
 

@@ -266,12 +266,9 @@ def test_copies_of_training_videos_are_counted_and_left_out(
     rows = [f"{video},{CLASSES[1]}" for video in ("copy2.mp4", "copy3.mp4", "new/a.mp4", "new/b.MOV")]
     Path("t.csv").write_text("\n".join(["video,label", *rows]))
     assert cocon("predict", "t.csv", "--model", "model", "--evaluate", "--output", "x.csv") == 0
-    out, err = capfd.readouterr()
-    assert re.findall(r"accuracy (\S+) % of (\d)", out) == [("75.0", "4"), ("50.0", "2")]
-    warning = (
-        "was trained on 2 of the 4 videos, so the overall accuracy is too high; on the other 2 it is 50.0 %"
-    )
-    assert warning in err
+    out = capfd.readouterr().out
+    assert re.findall(r"accuracy (\S+) % of (\d)", out) == [("50.0", "2")]
+    assert "left out: 2 videos that the model was trained on" in out
     assert not re.search(r"\d_\d|videos|mp4", Path("model/learned.json").read_text())
 
 

@@ -38,7 +38,8 @@ def test_a_model_of_clips_learns_the_labels_of_another_camera(
     assert cocon("adapt", "negatives", "--model", "results/clips", "--output", "adapted", "--threads", 1) == 0
     assert read_config(Path("adapted")).adaptation.labelled_clips >= 8
     with load("adapted") as adapted:
-        assert adapted.evaluate("negatives")["accuracy"] == 1
+        results = adapted.annotate("negatives")
+    assert [result.label for result in results] == [result.path.parent.name for result in results]
 
 
 @pytest.mark.parametrize("release", [pytest.param("0.7.0", marks=pytest.mark.thorough), "0.12.0"])

@@ -1,5 +1,6 @@
 import base64
 import contextlib
+import hashlib
 import os
 import re
 import shutil
@@ -50,10 +51,11 @@ def with_keys(document: dict[str, Any], values: Mapping[str, Any]) -> dict[str, 
     return document
 
 
-def write_video(folder: Path, name: str, content: bytes = b"video", time: int = LONG_AGO) -> None:
+def write_video(folder: Path, name: str, content: bytes | None = None, time: int = LONG_AGO) -> None:
+    """Without a content, it has five bytes that no video of another name has."""
     path = folder / "videos" / f"{name}.mp4"
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(content)
+    path.write_bytes(hashlib.sha256(name.encode()).digest()[:5] if content is None else content)
     os.utime(path, (time, time))
 
 

@@ -1,11 +1,14 @@
 """Several splits of one's own table: what is planned, and what a change of one split makes again."""
 
+import json
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
+from cocon.datasets.manifest import Video
+from cocon.evaluation.gate import Gate
 from cocon.text.brace_paths import expanded
 from tests.workflow.conftest import Workflow, document_with, jobs_in, with_keys, write_table
 
@@ -98,14 +101,16 @@ def test_encoders_of_all_videos_are_trained_once(together: Workflow) -> None:
     assert {path.name for path in folder.glob("pretraining*.csv")} == {"pretraining_all.csv"}
     assert len(list(folder.glob("evaluation/cocon/rgb/linear_split?.json"))) == 2
     shown = together.shown("--forcerun", "summary", "--", TARGET)
-    assert '--seen \'{"1":[16,16],"2":[16,16]}\'' in shown
+    rows = json.loads(shown.split("--leave-out '")[1].split("'")[0])
+    left_out = Gate.of_rows(rows, [Video(str(n), "", "", "", {}) for n in range(len(ROWS))]).left_out
+    assert [len(left_out[split]) for split in "12"] == [16, 16]
 
 
 def test_untrained_encoders_have_seen_no_test_video(tmp_path: Path) -> None:
     project = prepared(tmp_path)
     recipe = RECIPE | {"evaluation": {"pretrainings": ["random"], "protocols": ["linear"]}}
     project.configure(document_with(recipe, {"shards": 2, "pretrain_split": "all"}, views=["rgb", "flow"]))
-    assert "--seen '{}'" in project.shown(TARGET)
+    assert "--leave-out" not in project.shown(TARGET)
 
 
 @pytest.mark.parametrize(
@@ -159,7 +164,7 @@ def test_one_video_for_pretraining_only_is_common_to_all_folds(tmp_path: Path) -
     shown = project.shown(TARGET)
     assert jobs_in(shown)["pretrain_stage2"] == 1
     assert "--split common" in shown
-    assert "--seen '{}'" in shown
+    assert "--leave-out" not in shown
 
 
 def test_an_ablation_is_of_all_splits_and_seeds(tmp_path: Path) -> None:
@@ -172,7 +177,7 @@ def test_an_ablation_is_of_all_splits_and_seeds(tmp_path: Path) -> None:
     project.configure(document() | {"ablations": {"few": few | {"splits": ["2"]}}})
     second = project.plan("ablation_few")
     project.configure(document(pretrain_split="all") | {"ablations": {"few": few}})
-    together = project.plan("ablation_few")
+    assert "sees all test clips of split 1" in project.fail("--dry-run", "ablation_few")
     trained = 2 * 2  # seeds and splits
     assert (plan["pretrain_stage1"], plan["pretrain_stage2"]) == (2 * trained, 2 * trained)
     # Random encoders are the same for all splits, and there are two views.
@@ -183,7 +188,6 @@ def test_an_ablation_is_of_all_splits_and_seeds(tmp_path: Path) -> None:
         wanted = "results/mine/seed1/" + folder + "/{rgb,flow,ensemble}/{linear,retrieval}_split2.json"
         assert set(expanded([wanted])) <= set(expanded(patterns))
     assert (second["pretrain_stage2"], second["evaluate_features"], second["frame_size"]) == (4, 3 * 2 * 4, 1)
-    assert (together["pretrain_stage2"], together["evaluate_features"]) == (2 * 2, 2 * 3 * 2 * trained)
 
 
 def test_an_ablation_of_a_split_that_is_not_there(tmp_path: Path) -> None:

@@ -106,9 +106,7 @@ def test_the_teaching_is_kept_or_repeated_as_a_pretraining_is(tmp_path: Path) ->
     assert is_taught_again("--forcerun teach")
     assert is_taught_again("--config seed=1")
     table.write_text(table.read_text().replace("\n2.mp4,left,train", "\n2.mp4,left,test"))
-    assert "(transductive): 1 of" in said(tmp_path, RUN)  # it is kept, and has seen what is a test clip now
-    table.write_text(table.read_text().replace(",left,test", ",left,train", 4))
-    assert is_taught_again()
+    assert is_taught_again(), "it has seen what is a test clip now"
 
 
 @pytest.mark.e2e

@@ -86,6 +86,7 @@ rule compare:
         relations=input_of(ablations.compare, "relations"),  # evaluation/*/relations_*.json
         neighbours=input_of(ablations.compare, "neighbours"),  # evaluation/*/neighbours_*.json
         sizes=input_of(ablations.compare, "sizes"),  # evaluation/frame_size_*.json
+        audit=input_of(ablations.compare, "audit"),  # audit.json, if it has found copies
         changed=rerun_marker(ablations.compare),
     output:
         json=f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.json",

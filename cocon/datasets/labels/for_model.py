@@ -61,6 +61,7 @@ class ModelReader(LabelReader):
 
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:
         """Warn if the labels seem to be in an unread column, or if a class has neither yes nor no."""
+        self.refuse_predictions(table)
         if "label" not in table.columns:
             self._advise_column_of_labels(table)
         stray = stray_cell(table, set(table.sources) & set(table.columns))

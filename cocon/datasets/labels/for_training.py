@@ -79,6 +79,7 @@ class TrainingReader(LabelReader):
 
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:
         """Raise SeveralLabelsError if the table shows several labels, and this reader is of one."""
+        self.refuse_predictions(table)
         if "label" in table.columns:
             if not self.several and (sign := self.sign_of_several_labels(table, keys)):
                 raise SeveralLabelsError(sign)

@@ -16,6 +16,8 @@ from cocon.config.schema import Columns
 from cocon.datasets.columns import Row
 from cocon.datasets.manifest import Video
 from cocon.datasets.time_columns import RangeColumns
+from cocon.errors import DatasetError
+from cocon.files.written import is_unchanged
 from cocon.text.tables import Table
 
 
@@ -36,6 +38,15 @@ class LabelReader(ABC):
         self, path: Path, folders: Sequence[Path], also: Sequence[str] = ()
     ) -> AbstractContextManager[Table]:
         """Open a table as :func:`~cocon.datasets.labels.table.open_videos` does, and find its "label"."""
+
+    def refuse_predictions(self, table: Table) -> None:
+        """Raise DatasetError if the labels are a model's, in a file that nobody has changed."""
+        reads_label = not self.columns.label or "label" in self.columns.label
+        if reads_label and {"label", "score"} <= set(table.titles) and is_unchanged(table.path):
+            raise DatasetError(
+                f"{table.place} has only predictions, which nobody has corrected",
+                "correct its labels and save it, or give a table of true labels",
+            )
 
     @abstractmethod
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:

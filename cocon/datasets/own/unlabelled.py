@@ -89,7 +89,7 @@ def with_unlabelled(
         split_columns = ["split"] if labelled < _NEARLY_ALL * (len(rows) + len(added)) else []
     if not settings.folds:
         for column in split_columns:
-            _complete_split(folder, column, [row for _, row in rows], [row for _, row in added])
+            _complete_split(column, [row for _, row in rows], [row for _, row in added])
     return list(dict.fromkeys([*columns, *split_columns])), [*rows, *added]
 
 
@@ -107,22 +107,17 @@ def _without_repeats(rows: Sequence[Row]) -> list[Row]:
     return list(kept.values())
 
 
-def _complete_split(
-    folder: Path, column: str, rows: Sequence[dict[str, str]], added: Sequence[dict[str, str]]
-) -> None:
+def _complete_split(column: str, rows: Sequence[dict[str, str]], added: Sequence[dict[str, str]]) -> None:
     """Fill in a split column in place, for the table's own rows and for the added ones."""
     roles = [role_of(row[column]) if row.get(column) else None for row in rows]
     empty_means_train = role_of_empty_cells(row.get(column, "") for row in rows) == TRAIN
-    tested = set()
     for row, role in zip(rows, roles, strict=True):
-        if role == TEST and row["label"]:
-            tested.add(os.path.realpath(folder / row["video"]))
-        elif role == TEST:
+        if role == TEST and not row["label"]:
             row[column] = "none"
         elif empty_means_train and not row.get(column):
             row[column] = TRAIN
-    for row in added:  # a link to a test video is that video
-        row[column] = "none" if tested and os.path.realpath(folder / row["video"]) in tested else TRAIN
+    for row in added:
+        row[column] = TRAIN
 
 
 def has_classes(videos: Sequence[Video]) -> bool:

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cocon.commands.arguments import add_device, add_shards, parse_inputs, warn_if_given
 from cocon.config.load import parse_settings
+from cocon.config.schema import AnyDataset
 from cocon.errors import ConfigError
 from cocon.files import output_folder
 from cocon.registry.pretrainings import RANDOM
@@ -57,6 +58,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--annotated", type=Path, help="the --table of `cocon events`: the time that the model was trained on"
     )
+    add("--pretrained-on", type=Path, help="the --manifest of the pretraining: no figure counts its videos")
+    add("--dataset", help="its section of config.yaml as JSON, to note the clips' files of other modalities")
     add("--motifs", type=Path, help="motifs.json of `cocon motifs`, instead of --events")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
     add_device(parser)
@@ -113,6 +116,8 @@ def run(args: argparse.Namespace) -> None:
         events=args.events,
         motifs=args.motifs,
         annotated=args.annotated,
+        pretrained_on=args.pretrained_on,
+        dataset=parse_settings(args.dataset, AnyDataset).root if args.dataset else None,
         metrics=args.metrics,
         shard_count=args.shard_count,
         machine=Machine(args.device, args.threads),

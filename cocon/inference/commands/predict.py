@@ -318,6 +318,7 @@ def _evaluation(
         describe,
         describe_refusals,
         true_groups,
+        unseen_labels,
         warn_if_unknown,
     )
     from cocon.inference.multi_label_metrics import ScoredLabelSets
@@ -348,7 +349,8 @@ def _evaluation(
         groups = true_groups(videos, true)
         text = describe(classification_metrics(true, predicted, classes, is_learned, groups))
         if args.threshold:
-            text += f"\n{describe_refusals(true, results, classes)}"
+            unseen, _ = unseen_labels(true, is_learned)
+            text += f"\n{describe_refusals(unseen, results, classes)}"
         return text
 
     return accuracies, true_by_id

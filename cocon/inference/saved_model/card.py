@@ -310,6 +310,8 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     """Return the linear probe's top-1 with the trained encoders, with pretrained models, and with both."""
     if summary and summary.multi_label:
         figures = "".join(f"- {line}\n" for line in summary.multi_label.lines())
+        if summary.seen_note:
+            figures += f"- {_text(summary.seen_note)}\n"
         warnings = "".join(f"\n\nWarning: {_text(warning)}" for warning in summary.warnings)
         return f"{figures}\n{_table(summary.multi_label.metrics.table())}{warnings}"
     rows = [row for row in config.accuracy if row["protocol"] == "linear"]

@@ -30,7 +30,7 @@ SIMILARITY = "similarity.npz"
 OBSERVED_SIMILARITY = "similarity_observed.npz"
 #: What the training data was like.
 REFERENCE = "reference.json"
-#: The hashes of the footage whose labels it has learned. A model may lack it.
+#: The hashes of the footage that it has learned from. A model may lack it.
 LEARNED = "learned.json"
 #: The classifier of cheaper views. A model has it only if they are nearly as accurate.
 FAST_CLASSIFIER = "classifier_fast.npz"

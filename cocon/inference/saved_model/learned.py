@@ -1,4 +1,4 @@
-"""``learned.json``: the footage whose labels a model has learned, so that no score on it passes for a test.
+"""``learned.json``: the footage that a model has learned from, with labels or without. No figure counts it.
 
 A file is known by a hash of its content alone. It is recognised under any name and in any folder, and the
 model reveals neither. A video that was encoded again is another file.
@@ -47,17 +47,21 @@ class _File(NamedTuple):
 
 
 class Learned(BaseModel):
-    """The footage that a model was fitted on, with labels.
+    """The footage that a model has learned from.
 
     Attributes:
-        files: the learned parts of each file, by its :func:`~cocon.files.sampled_hash.sampled_hash`.
+        files: the labelled parts of each file, by its :func:`~cocon.files.sampled_hash.sampled_hash`.
         unknown: the number of training videos whose files could not be read, and are not among ``files``.
         pseudo_labelled: the footage that self-training has labelled, if there is any.
+        pretrained: the footage that its encoders were pretrained on, if it has any.
+        partners: the files of other modalities that belong to any of these clips.
     """
 
     files: dict[str, list[Part]] = {}
     unknown: int = 0
     pseudo_labelled: "Learned | None" = None
+    pretrained: "Learned | None" = None
+    partners: "Learned | None" = None
 
     @classmethod
     def of(cls, ranges: Iterable[tuple[Path, Span | None]], noted: Mapping[Path, str]) -> Self:
@@ -94,14 +98,28 @@ class Learned(BaseModel):
         return self.model_copy(update={"files": files, "unknown": self.unknown + added.unknown})
 
     def among(self, videos: Sequence[Video]) -> list[bool]:
-        """Return for each video or range whether the model has learned it, or a part of it."""
+        """Return for each video or range whether the model has seen it, a part of it, or a file of it."""
         time_in = cache(self._time_in)  # many ranges share a file
         answers = []
         for video in videos:
             start, end = np.minimum(video.span or _WHOLE, _END)
-            (shared,) = covered(time_in(video.path), np.array([[start, end]]))
+            learned_K2 = time_in(video.path)
+            if not len(learned_K2):
+                answers.append(self._has_partner_of(video))
+                continue
+            (shared,) = covered(learned_K2, np.array([[start, end]]))
             answers.append(bool(shared > 0 and (not video.span or shared > min(_TOUCH, (end - start) / 2))))
         return answers
+
+    def _has_partner_of(self, video: Video) -> bool:
+        """Return whether a track, a sensor or a second camera of a video was learned with another one."""
+        if not self.partners:
+            return False
+        paths = list(video.second_videos.values())
+        for file in video.signals.values():
+            region = Region(*file.options.region) if file.options.region else None
+            paths.append(Footage((file.path,), region).path)
+        return any(len(self.partners._time_in(path)) for path in paths)
 
     def other_time(self, annotated: Mapping[Path, Sequence[Event]]) -> dict[Path, list[Event]]:
         """Cut the learned time out of annotated recordings, and leave out those of which nothing remains."""
@@ -116,10 +134,12 @@ class Learned(BaseModel):
     def _time_in(self, path: Path) -> np.ndarray:
         """Return the learned intervals of a recording on its own clock, (K, 2), in seconds."""
         footage = Footage.of(path)
+        sources = [source for source in (self, self.pseudo_labelled, self.pretrained) if source]
         spans = [
             (file.start + part.start, min(file.start + part.end, file.end))
             for file in _files(footage, _hash)
-            for part in self.files.get(file.hash, ())
+            for source in sources
+            for part in source.files.get(file.hash, ())
             if _show_the_same(part.region, footage.region)
         ]
         return merged(np.array(spans))

@@ -159,7 +159,7 @@ class Model:
 
     @cached_property
     def learned(self) -> Learned | None:
-        """The footage whose labels it has learned; None if the model does not say."""
+        """The footage that it has learned from; None if the model does not say."""
         if LEARNED not in self.config.files:
             return None
         return Learned.model_validate_json(self._files.path(LEARNED).read_bytes())

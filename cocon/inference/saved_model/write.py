@@ -16,11 +16,12 @@ from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.model import Examples, fit_weighted
 from cocon.classifiers.clips.multi_label import fit_multi_label
 from cocon.classifiers.clips.novelty import Novelty
-from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
+from cocon.config.schema import Clip, Dataset, Linear, PositiveInt, Retrieval
 from cocon.config.schema.evaluation import ClassifierSwitches, EnsembleViews
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.labels.sets import labels_in
-from cocon.datasets.manifest import Video, read_manifest, splits_of
+from cocon.datasets.manifest import TRAIN, Video, read_manifest, splits_of
+from cocon.datasets.own.observed import partner_paths
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.fusion import fit_classifier, fit_similarity, read_teachers
 from cocon.evaluation.retrieval import fit_scaler
@@ -107,6 +108,8 @@ def write_model(
     finetuned: Mapping[str, Path] | None = None,
     teachers: Mapping[str, Path] | None = None,
     pretraining: str = RANDOM,
+    pretrained_on: Path | None = None,
+    dataset: Dataset | None = None,
 ) -> ModelConfig:
     """Fit a model and write its folder.
 
@@ -133,6 +136,8 @@ def write_model(
         finetuned: the fine-tuned classifier of each encoder, by view. They replace the fitted classifier.
         teachers: files of ``cocon features`` of further views, which help to give the pseudo-labels.
         pretraining: that of the features and accuracies, if there is no encoder to name it.
+        pretrained_on: the table of the videos that the encoders were pretrained on.
+        dataset: the data set of clips, which tells their files of other modalities.
 
     Raises:
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
@@ -180,7 +185,7 @@ def write_model(
         if not is_multi_label
     }
     with Reading.of(next(iter(ingredients.extraction.values()), {})).applied():
-        learned = _learned(manifest, examples, bool(timelines), annotated)
+        learned = _learned(manifest, examples, bool(timelines), annotated, pretrained_on, dataset)
     evaluated = read_summary(summary) if summary else None
     results = evaluated.results if evaluated else read_results(metrics).values()
     accuracy = [result.row() for result in results if result.task.pretraining == ingredients.pretraining]
@@ -293,8 +298,15 @@ def _examples(
     return examples
 
 
-def _learned(manifest: Path, examples: Examples, has_events: bool, annotated: Path | None) -> Learned:
-    """Return the footage whose labels the classifiers of clips and of time steps were fitted on."""
+def _learned(
+    manifest: Path,
+    examples: Examples,
+    has_events: bool,
+    annotated: Path | None,
+    pretrained_on: Path | None,
+    dataset: Dataset | None,
+) -> Learned:
+    """Return the footage that the encoders, and the classifiers of clips and time steps, have learned."""
     videos = read_manifest(manifest)
     ranges = [(video.path, video.span) for video in examples.labelled]
     if has_events and annotated:
@@ -303,14 +315,30 @@ def _learned(manifest: Path, examples: Examples, has_events: bool, annotated: Pa
         ranges += [(paths[event.recording], Span(event.start, event.end)) for event in events]
     elif has_events:
         ranges += [(video.path, video.span) for video in videos]
-    noted = noted_fingerprints(manifest.parent)
-    files = {video.id: Footage.of(video.path).files for video in videos if video.id in noted}
-    hashes = {first: noted[video] for video, (first, *later) in files.items() if not later}
+    hashes = _noted_hashes(manifest, videos)
     learned = Learned.of(ranges, hashes)
-    if unlabelled := set(examples.unlabelled):
-        ranges = [(video.path, video.span) for video in videos if video.id in unlabelled]
-        learned.pseudo_labelled = Learned.of(ranges, hashes)
+    unlabelled = set(examples.unlabelled)
+    pseudo_labelled = [video for video in videos if video.id in unlabelled]
+    if pseudo_labelled:
+        learned.pseudo_labelled = Learned.of([(video.path, video.span) for video in pseudo_labelled], hashes)
+    pretrained = []
+    if pretrained_on and pretrained_on.exists():  # a user deletes it, to have the encoders pretrained again
+        rows = read_manifest(pretrained_on)
+        pretrained = [video for video in rows if TRAIN in video.splits.values()]
+        ranges = [(video.path, video.span) for video in pretrained]
+        learned.pretrained = Learned.of(ranges, _noted_hashes(pretrained_on, rows))
+    if dataset:
+        partners = partner_paths(dataset, videos)
+        seen = {video.path for video in (*examples.labelled, *pseudo_labelled, *pretrained)}
+        learned.partners = Learned.of([(file, None) for path in seen for file in partners.get(path, ())], {})
     return learned
+
+
+def _noted_hashes(table: Path, videos: Sequence[Video]) -> dict[Path, str]:
+    """Return the hashes that runs have noted beside a table, by the path of each video that is one file."""
+    noted = noted_fingerprints(table.parent)
+    files = {video.id: Footage.of(video.path).files for video in videos if video.id in noted}
+    return {first: noted[video] for video, (first, *later) in files.items() if not later}
 
 
 def _with_each_camera(

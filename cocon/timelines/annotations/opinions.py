@@ -1,4 +1,4 @@
-"""Merges the annotations of several files: a person's replace a model's, and conflicts are refused."""
+"""Merges the annotations of several files: a model's do not count, and conflicts are refused."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -6,7 +6,7 @@ from itertools import combinations
 
 from cocon.datasets.columns import to_type
 from cocon.errors import DatasetError
-from cocon.text.words import listed, look_alike
+from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export, without_events
 from cocon.timelines.annotations.event_table import TABLE
 from cocon.timelines.annotations.label_studio import LABEL_STUDIO
@@ -14,22 +14,15 @@ from cocon.timelines.annotations.observers import interleave
 
 
 def drop_predictions(exports: Sequence[Export]) -> Iterator[str]:
-    """Remove uncorrected predictions of recordings that another file covers, and yield a note on each.
+    """Empty the files of predictions that nobody has corrected, and yield a note on each.
 
-    Tasks that were imported into Label Studio go as a whole: its export lacks those that are still open.
+    A model that learned from them would confirm itself, and one that was scored on them would be right.
     """
-    export_by_video: dict[str, Export] = {}
-    for export in sorted(exports, key=lambda export: (export.predicted, export.form == LABEL_STUDIO)):
-        videos = [video for video in export.watched if video in export_by_video] if export.predicted else []
-        if videos:
-            other = export_by_video[videos[0]]
-            if export.form == other.form == LABEL_STUDIO and not other.predicted:
-                videos = list(export.watched)
-            names = listed(videos)
-            yield f"{export.place} has only predictions of {names}, and {other.place} takes its place"
-            export.annotations = [event for event in export.annotations if event.video not in videos]
-            export.watched = {video: where for video, where in export.watched.items() if video not in videos}
-        export_by_video = dict.fromkeys(export.watched, export) | export_by_video
+    for export in exports:
+        if export.predicted:
+            export.annotations = []
+            export.watched = {}
+            yield f"{export.place} has only predictions, which nobody has corrected"
 
 
 def joined(exports: Sequence[Export]) -> list[Annotation]:

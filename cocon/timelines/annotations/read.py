@@ -157,6 +157,12 @@ def read_annotations(
         return None
     check_found(source, columns, {name for export in exports for name in export.named})
 
+    if all(export.predicted for export in exports):
+        raise DatasetError(
+            f"{source} has only predictions, which nobody has corrected",
+            "correct them and save the file, or annotate a recording",
+        )
+
     merged = _merge(source, exports, columns, layout)
     is_table = all(export.form == TABLE for export in exports)
     if not is_table and not any(event.label for event in merged.annotations):
@@ -190,12 +196,13 @@ def _merge(source: Path, exports: Sequence[Export], columns: Columns, layout: Se
     _name_observers(source, exports)
     move_to_recordings(exports, layout)
 
-    # Where exports cover the same time, one wins: a person over a prediction, a later saved answer over an
-    # earlier one, and the reference observer over the others.
-    replaced_predictions = list(drop_predictions(exports))
+    predictions = list(drop_predictions(exports))
+
+    # Where exports cover the same time, one wins: a later saved answer over an earlier one, and the reference
+    # observer over the others.
     second_opinions = join_saved_tables(exports, columns.reference)
     second_opinions += take_second_opinions(exports, columns.reference)
-    return _Merged(joined(exports), second_opinions, left_out=speech_tiers + replaced_predictions)
+    return _Merged(joined(exports), second_opinions, left_out=speech_tiers + predictions)
 
 
 def _name_observers(source: Path, exports: Sequence[Export]) -> None:
@@ -343,11 +350,6 @@ def _log_outcome(source: Path, parsed: _ParsedFiles, merged: _Merged) -> None:
     for sentence in left_out[_MAX_LOG_LINES:]:
         log_note(logging.DEBUG, f"left out: {sentence}")
 
-    if predicted := [_relative(export.place, source) for export in parsed.used if export.predicted]:
-        names = listed(predicted, quoted=False)
-        log_note(
-            logging.WARNING, f"nobody has changed the predictions in {names}: these events are model-labelled"
-        )
     doubts = [doubt for export in parsed.exports for doubt in export.doubts]
     for doubt in [*merged.second_opinions, *doubts][:_MAX_LOG_LINES]:
         log_note(logging.WARNING, printable(str(doubt)))

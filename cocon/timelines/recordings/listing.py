@@ -2,6 +2,7 @@
 
 import logging
 import math
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from operator import attrgetter
@@ -13,6 +14,7 @@ from cocon.config.schema import Columns, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.chunks import chunks_of, range_id, stretches_of
 from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.grouping import families
 from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.known.set_aside import set_aside_of
 from cocon.datasets.listing import Listing
@@ -27,6 +29,7 @@ from cocon.files.absent_videos import is_absent
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
 from cocon.text.words import counted
+from cocon.text.words import listed as in_words
 from cocon.timelines.annotations import NONE
 from cocon.timelines.annotations.observers import SecondOpinion
 from cocon.timelines.recordings.background import describe, events_of, watched_parts
@@ -151,6 +154,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         recordings = with_joined_groups(settings, recordings)
         set_aside = set_aside_of(settings, rows_of(recordings.values()))
         known = read_known_files(settings).at(settings.videos, (video.path for video in videos))
+    kept_out = _keep_out_of_training(settings, recordings)
     first_ids = {video.id: known[video.path].first_id for video in videos if video.path in known}
     chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
     budget = 3600 * settings.max_hours
@@ -170,7 +174,10 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     if table.rows and all(TRAIN not in row.splits.values() for row in table.rows) and table.has_split:
         raise DatasetError(f"{settings.table} has no row to learn from", "give some the split 'train'")
     roles = {
-        name: {split: UNUSED if recording.is_tested(split) else TRAIN for split in splits}
+        name: {
+            split: UNUSED if recording.is_tested(split) or (name, split) in kept_out else TRAIN
+            for split in splits
+        }
         for name, recording in recordings.items()
     }
     roles |= {name: dict.fromkeys(splits, UNUSED) for name in set_aside}
@@ -191,6 +198,9 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         summary += (
             f"; {counted(table.without_split, 'row')} with an empty split: taken as 'train', not 'none'"
         )
+    if kept_out:
+        names = in_words(sorted({name for name, _ in kept_out}), 3)
+        summary += f"; not trained on, for copying or sharing a file with a test recording: {names}"
     groups = {row.id: row.group for row in table.rows if row.group != row.id}
     by_id = attrgetter("id")
     listing = Untrimmed(
@@ -221,6 +231,37 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
                 "add its files under the names of their recordings, or leave it out",
             )
     return listing
+
+
+def _keep_out_of_training(
+    settings: FolderDataset, recordings: Mapping[str, Recording]
+) -> set[tuple[str, str]]:
+    """Return the id and the split of each recording that copies or shares a file with a tested one.
+
+    Their training rows lose their role, in place.
+    """
+    tested = {
+        (name, split)
+        for name, recording in recordings.items()
+        for row in recording.rows
+        for split, role in row.splits.items()
+        if role == TEST
+    }
+    if not tested:
+        return set()
+    videos = [recording.video for recording in recordings.values()]
+    family_of = dict(zip(recordings, families(settings, videos), strict=True))
+    tested_members = Counter((family_of[name], split) for name, split in tested)
+    kept_out = set()
+    for split in {split for _, split in tested}:
+        for name, recording in recordings.items():
+            others = tested_members[family_of[name], split] - ((name, split) in tested)
+            if others and not recording.is_tested(split):
+                kept_out.add((name, split))
+                for row in recording.rows:
+                    if row.splits.get(split, TRAIN) != TEST:
+                        row.splits = row.splits | {split: UNUSED}
+    return kept_out
 
 
 def annotated_time(

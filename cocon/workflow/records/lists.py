@@ -36,9 +36,10 @@ from cocon.datasets.known.comparison import Comparison
 from cocon.datasets.known.ledger import knows_its_files, read_known_files, update_ledger
 from cocon.datasets.known.refusals import refuse_former_names
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, videos_of
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
 from cocon.datasets.registry import listing_of
+from cocon.datasets.seen import Relatives
 from cocon.datasets.split_checks import seen_in_pretraining
 from cocon.datasets.splits import (
     ANY,
@@ -48,7 +49,7 @@ from cocon.datasets.splits import (
     stand_apart,
     with_labels_to_choose_by,
 )
-from cocon.errors import CoConError
+from cocon.errors import CoConError, DatasetError
 from cocon.files.absent_videos import is_absent, use_stand_ins
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
@@ -101,6 +102,9 @@ class VideoLists:
         self.splits_independent = cache(self._splits_independent)
         self.check_labels = cache(self._check_labels)
         self.files = cache(self._states)
+        self._relatives = cache(self._find_relatives)
+        self.held_out = cache(self._held_out)
+        self.seen_clips = cache(self._seen_clips)
 
     def videos(self, dataset: str) -> list[Video]:
         """Return all videos of a data set, sorted by id; a faulty list raises a ``CoConError``."""
@@ -200,7 +204,11 @@ class VideoLists:
         if self.splits_independent(dataset):
             return videos
         return as_pretrained(
-            self.config, dataset, videos, lambda kept: table_of(kept, self.files(dataset), labels=False)
+            self.config,
+            dataset,
+            videos,
+            identify=lambda kept: table_of(kept, self.files(dataset), labels=False),
+            held_out=lambda: self.held_out(dataset, ANY),
         )
 
     def _shards(self, dataset: str) -> list[list[Video]]:
@@ -392,32 +400,64 @@ class VideoLists:
         videos = self.pretrained(dataset)
         return limited_to(with_labels_to_choose_by(settings, videos), split) if split else videos
 
-    def seen(self, dataset: str, formerly: Sequence[Video] = ()) -> dict[str, tuple[int, int]]:
-        """Count, by split, the test videos that the pretraining has seen and all test videos.
+    def _find_relatives(self, dataset: str, source: str) -> Relatives:
+        """Return the relation among the clips of a data set, and those that its encoders are from."""
+        videos = self.videos(dataset)
+        if source == dataset:
+            return Relatives(self.config.datasets[dataset], videos)
+        return Relatives(None, [*videos, *self.pretrained(source)])
+
+    def _held_out(self, dataset: str, split: str) -> set[str]:
+        """Return the ids of the test clips, and of whatever is, copies or shares a file with one.
+
+        A pseudo-split has those of all splits.
+        """
+        videos = self.videos(dataset)
+        splits = [split] if split in self.splits(dataset) else self.splits(dataset)
+        tested = [video for video in videos if video.label and TEST in map(video.splits.get, splits)]
+        untrained = [video for video in videos if any(video.splits.get(name) != TRAIN for name in splits)]
+        return {video.id for video in self._relatives(dataset, dataset).among(untrained, tested)}
+
+    def _seen_clips(self, dataset: str, *, pretrained: bool) -> dict[str, set[str]]:
+        """Return, by split, the ids of the test clips that the classifiers have seen in any view.
+
+        With ``pretrained``, also of those that the encoders have.
+        """
+        videos = self.videos(dataset)
+        source = self.config.trained_on(dataset)
+        seen = {}
+        for split in self.splits(dataset):
+            tested = videos_of(videos, split, TEST, labelled=True)
+            found = self._relatives(dataset, dataset).among(tested, videos_of(videos, split, TRAIN))
+            with contextlib.suppress(DatasetError):  # encoders can be evaluated without their videos
+                if pretrained:
+                    learned = self._pretrained_for(dataset, split)
+                    found += self._relatives(dataset, source).among(tested, learned)
+            seen[split] = {video.id for video in found}
+        return seen
+
+    def seen(self, dataset: str) -> dict[str, tuple[int, int]]:
+        """Count, for splits that stay whole, the test videos that were pretrained on and all test videos.
 
         Encoders of another data set have seen none, unless it is of the same kind and has the same files.
-        ``formerly`` are further videos that the encoders have learned from, before the list changed.
         """
         config = self.config
+        if config.datasets[config.trained_on(dataset)].kind != config.datasets[dataset].kind:
+            return {}
         splits = self.splits(dataset)
-        source = config.trained_on(dataset)
-        if config.datasets[source].encoders:  # it is not known, as the summary says
-            return {}
-        if config.datasets[source].kind != config.datasets[dataset].kind:
-            return {}
-        section = config.datasets[source]
-        videos = self.pretrained(source)
-        is_same_dataset = source == dataset
-        learned = [
-            pretraining_videos(
-                videos, section.pretrained_on(split if is_same_dataset else section.first_split)
-            )
-            for split in splits
-        ]
-        learned = [
-            list({video.id: video for video in (*of_split, *formerly)}.values()) for of_split in learned
-        ]
+        learned = [self._pretrained_for(dataset, split) for split in splits]
         return seen_in_pretraining(self.videos(dataset), splits, learned)
+
+    def _pretrained_for(self, dataset: str, split: str) -> list[Video]:
+        """Return the videos behind the encoders that a split is evaluated with."""
+        source = self.config.trained_on(dataset)
+        section = self.config.datasets[source]
+        if section.encoders:  # they are not known, as the summary says
+            return []
+        pretrained_on = section.pretrained_on(split if source == dataset else section.first_split)
+        # Kept encoders of its own have seen no test clip, whatever the roles were: they would run again.
+        videos = self.listing(source).pretrained if source == dataset else self.pretrained(source)
+        return pretraining_videos(videos, pretrained_on)
 
     def _check_labels(self, dataset: str) -> None:
         """Check that the labels allow an evaluation.

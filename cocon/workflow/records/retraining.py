@@ -35,7 +35,7 @@ class Clips(NamedTuple):
         listed: those of all clips. One that only leaves the training is not gone.
         form: a fingerprint of all else that the encoders must fit, such as the channels of a sensor.
         trained_ids: the ids of the files that the training clips are from.
-        held_out: the id and the content of each other clip. It is not stored.
+        held_out: the id and the content of each clip that must not have been seen. It is not stored.
     """
 
     trained: frozenset[str]
@@ -100,7 +100,6 @@ class RetrainingThreshold:
         today: returns the clips behind one of these entries.
         recover: returns the clips behind the recorded value of an entry where no run has noted them, or None.
         is_waived: whether the user has asked for a pretraining on today's clips.
-        may_test_seen: whether a clip that the encoders have seen may be held out. The summary then says so.
         is_inherited: whether the training clips are known only from the results, and not from a ledger. Their
             decision stands, for which a clip that had only changed its split was not new.
         noun: what a clip is called.
@@ -111,7 +110,6 @@ class RetrainingThreshold:
     today: Callable[[str], Clips]
     recover: Callable[[str, Any], Clips | None]
     is_waived: bool = False
-    may_test_seen: bool = True
     is_inherited: bool = False
     noun: str = "clip"
 
@@ -124,9 +122,9 @@ class RetrainingThreshold:
         return max(self._drifts(recorded).values(), key=lambda drift: drift.share, default=None)
 
     def learned(self, recorded: Document) -> Collection[str]:
-        """Return the contents that a finished training has learned from, if they may be tested by now."""
+        """Return the contents that a finished training has learned from."""
         clips = self._then("videos", recorded.get("videos"))
-        return clips.trained if clips and self.may_test_seen else ()
+        return clips.trained if clips else ()
 
     def note(self, recorded: Document, *, will_run: bool) -> None:
         """Store the clips of a training that is about to run, or that has finished without that."""
@@ -153,8 +151,7 @@ class RetrainingThreshold:
     def _between(self, then: Clips, now: Clips) -> Drift:
         new = now.trained - (then.listed if self.is_inherited else then.trained)
         gone = then.trained - now.listed
-        held_out = () if self.may_test_seen else now.held_out
-        leaked = {name for name, content in held_out if then.has_trained_on(name, content)}
+        leaked = {name for name, content in now.held_out if then.has_trained_on(name, content)}
         return Drift(len(new) + len(gone), len(then.trained), tuple(sorted(leaked)), self.noun)
 
     def _then(self, key: str, value: Any) -> Clips | None:

@@ -1,6 +1,6 @@
 """Keeps the pretraining when a round of labelling changes the labels, groups or splits of the same videos."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -28,18 +28,20 @@ def as_pretrained(
     dataset: str,
     videos: list[Video],
     identify: Callable[[Sequence[Video]], Mapping[str, Any]],
+    held_out: Callable[[], Collection[str]],
 ) -> list[Video]:
     """Return the videos with the splits and groups that they had during the pretraining.
 
     They stay as they are without ``use_unlabelled``, before a pretraining has ended, where labels choose
-    the encoders, and once a video is added, removed or changed, or enters the training. From then on, the
-    :mod:`retraining threshold <cocon.workflow.records.retraining>` of each training decides.
+    the encoders, and once a video is added, removed or changed, enters the training, or leaves it for the
+    test. From then on, the :mod:`retraining threshold <cocon.workflow.records.retraining>` decides.
 
     Args:
         config: the configuration.
         dataset: the name of a data set with one split.
         videos: its videos as they are listed now.
         identify: gives the identity of a table, as the record of the table for pretraining has it.
+        held_out: gives the ids of the videos that encoders must not have seen.
     """
     records = Records(config.results)
     table = config.results / dataset / _TABLE
@@ -53,6 +55,9 @@ def as_pretrained(
     trained = {name for name, video in former.items() if TRAIN in video.splits.values()}
     has_unseen = any(TRAIN in video.splits.values() and video.id not in trained for video in videos)
     if has_unseen and tracked(settings) and not is_inherited(settings, videos):
+        return videos
+    left = {video.id for video in videos if video.id in trained and TRAIN not in video.splits.values()}
+    if left and not left.isdisjoint(held_out()):
         return videos
     kept = [
         replace(video, splits=former[video.id].splits, group=former[video.id].group)

@@ -6,21 +6,24 @@ Commands get files as patterns, see :mod:`cocon.text.brace_paths`: the length of
 import json
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from itertools import product
+from pathlib import Path
 
 from cocon.config import merged
 from cocon.config.keys_read import Document, values_of
 from cocon.config.schema import Config
 from cocon.config.sweeps import grid, variant_label, variant_name
 from cocon.datasets.manifest import TEST
-from cocon.errors import ConfigError
+from cocon.errors import ConfigError, DatasetError
+from cocon.evaluation.audit import read_audit
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.views import ENSEMBLE
 from cocon.text.brace_paths import expanded, one_of, packed
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
-from cocon.workflow.stages.encoders import seen, with_training_views
+from cocon.workflow.stages.encoders import with_training_views
 from cocon.workflow.stages.evaluated import (
     Cell,
     ablation_rows,
@@ -29,6 +32,7 @@ from cocon.workflow.stages.evaluated import (
     model_views_setting,
     with_starts,
 )
+from cocon.workflow.stages.seen import check_some_unseen, left_out_of_split, seen_options
 
 #: A sweep of these keys also compares the frozen views, and the ensemble of all views.
 _KEYS_OF_FROZEN_VIEWS = ("evaluation.heads", "extraction.published.")
@@ -49,6 +53,7 @@ def relations(project: Project, dataset: str, run: str, pretraining: str, split:
         merged(depends, model_views_setting(project.config, dataset)),
         seed=seed,
         settings={"relations": changed_keys(section)},
+        **left_out_of_split(project, dataset, split),
     )
 
 
@@ -62,6 +67,7 @@ def neighbours(project: Project, dataset: str, run: str, pretraining: str, split
         {"views": features, "manifest": project.manifest(dataset, split)},
         {"version": STAGES["neighbours"], "seed": seed, **model_views_setting(project.config, dataset)},
         seed=seed,
+        **left_out_of_split(project, dataset, split),
     )
 
 
@@ -75,6 +81,7 @@ def frame_size(project: Project, dataset: str, split: str) -> Job:
         {"version": STAGES["frame_size"]},
         view=view,
         shard_count=project.config.shard_count(dataset),
+        **left_out_of_split(project, dataset, split),
     )
 
 
@@ -83,6 +90,8 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
     paths = project.paths
     section = project.config.ablations[ablation]
     splits = project.lists.compared_splits(ablation)
+    for split in splits:
+        check_some_unseen(project, dataset, split)
     cells = _cells(project, ablation)
     files_by_label = {
         variant_label(changes): _compared_files(project, variant_name(dataset, changes), cells)
@@ -103,7 +112,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         options = {"sweep": {"variants": variants}}
     else:
         options = _patterns(inputs)
-    seen_by_split = seen(project, dataset, ((cell.run, cell.pretraining) for cell in cells))
+    inputs["audit"] = _audit_with_copies(project, dataset)
     return project.job(
         f"{paths.dataset(dataset)}/ablation_{ablation}.json",
         f"ablation {ablation}",
@@ -111,10 +120,20 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         depends,
         **options,
         sizes=inputs.get("sizes"),
-        seen={split: counts for split, counts in seen_by_split.items() if split in splits},
+        **seen_options(project, dataset, cells),
+        audit=inputs["audit"],
         logs=packed(_logs(project, ablation)),
         settings=_settings(project.config, ablation),
     )
+
+
+def _audit_with_copies(project: Project, dataset: str) -> list[str]:
+    """Return a user's audit if it has found copies. Otherwise an ablation need not wait for its features."""
+    file = project.paths.audit(dataset)
+    with suppress(DatasetError):
+        if project.config.datasets[dataset].kind == "folder" and read_audit(Path(file)).copies:
+            return [file]
+    return []
 
 
 def _logs(project: Project, ablation: str) -> list[str]:

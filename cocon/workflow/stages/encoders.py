@@ -28,7 +28,6 @@ from cocon.workflow.stages.batches import pretraining_of
 from cocon.workflow.stages.distillation import teach
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
-from cocon.workflow.stages.pretrained_clips import formerly_trained
 from cocon.workflow.stages.training_data import TrainingData
 
 
@@ -148,22 +147,7 @@ def _initial_encoders_are_kept(
     return not is_forced(["initialise"], project.paths.start(dataset, run, pretraining))
 
 
-def seen(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) -> dict[str, tuple[int, int]]:
-    """Count, by split, the test videos that some encoders have seen in pretraining, and all test videos.
-
-    ``encoders`` are pairs of a run and a pretraining. Those that have outlasted a change of the clips count
-    with the clips that they have learned from.
-    """
-    if project.paths.given_encoders(dataset):
-        return project.lists.seen(dataset)
-    source = project.config.trained_on(dataset)
-    trainings = list(_trainings(project, source, list(encoders)))
-    if not trainings:
-        return {}
-    return project.lists.seen(dataset, formerly_trained(project, source, trainings))
-
-
-def _trainings(project: Project, dataset: str, encoders: Sequence[tuple[str, str]]) -> Iterator[Job]:
+def trainings_of(project: Project, dataset: str, encoders: Sequence[tuple[str, str]]) -> Iterator[Job]:
     """Yield the jobs that pretrain some encoders, those that these start from, and the distillation."""
     if project.config.teacher_of_student(dataset):
         yield from (teach(project, dataset, run) for run in dict.fromkeys(run for run, _ in encoders))

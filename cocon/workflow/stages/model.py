@@ -6,6 +6,7 @@ from cocon.config.keys_read import clip_settings, mirror_settings, protocol_sett
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.unlabelled import has_report, uses_unlabelled
 from cocon.errors import ConfigError
+from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import TAUGHT_VIEWS
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
@@ -29,7 +30,9 @@ def model(project: Project, dataset: str) -> Job:
     job = model_job(project, dataset, summary=summary, table_keys=["columns"])
     files = _finetuned_classifiers(project, dataset)
     options = [f"{view}={file}" for view, file in files.items()]
-    return job.extended({"classifiers": list(files.values())}, classifiers=options)
+    section = project.config.datasets[dataset]
+    paired = changed_keys(section) if section.observed and section.kind == "folder" else None
+    return job.extended({"classifiers": list(files.values())}, classifiers=options, dataset=paired)
 
 
 def _finetuned_classifiers(project: Project, dataset: str) -> dict[str, str]:
@@ -45,6 +48,18 @@ def _finetuned_classifiers(project: Project, dataset: str) -> dict[str, str]:
         cell = (run, evaluation.delivered, view, evaluation.model_protocol, split)
         files[view] = paths.classifier(dataset, *cell)
     return files
+
+
+def _table_of_pretraining(project: Project, dataset: str, run: str) -> str | None:
+    """Return the table of a user's videos that the encoders of a run were pretrained on.
+
+    It is no input, since it stays as it is for as long as they are kept.
+    """
+    source = project.config.trained_on(dataset)
+    if project.config.datasets[source].kind != "folder" or project.paths.given_encoders(dataset):
+        return None
+    suffix = project.table_suffix(source, project.paths.pretrained_on(source, run))
+    return project.paths.training_videos(source, suffix)
 
 
 def model_job(
@@ -131,6 +146,9 @@ def model_job(
         features=[f"{view}={file}" for view, file in features.items()],
         teachers=[f"{view}={file}" for view, file in teachers.items()],
         split=split,
+        pretrained_on=_table_of_pretraining(project, dataset, run)
+        if encoders and pretraining != RANDOM
+        else None,
         summary=summary,
         settings=settings,
         device=config.device,

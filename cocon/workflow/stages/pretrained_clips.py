@@ -11,7 +11,7 @@ from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import identity_of_training, tracked
 from cocon.datasets.known.files import whole_id
 from cocon.datasets.known.ledger import is_inherited
-from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.manifest import TRAIN, Video, read_manifest
 from cocon.datasets.own.unlabelled import is_untrimmed, takes_any_table
 from cocon.datasets.splits import role_in
 from cocon.files import fingerprint
@@ -52,7 +52,6 @@ def threshold_of(project: Project, dataset: str, split: str, depends: Document) 
         today=partial(_clips_of_today, project, dataset, split),
         recover=partial(_recovered, project, dataset, split),
         is_waived=not os.path.exists(_table(project, dataset, split)),
-        may_test_seen=not are_recordings and not project.lists.splits_independent(dataset),
         is_inherited=_is_inherited(project, dataset),
         noun="excerpt" if are_recordings else "clip",
     )
@@ -65,19 +64,16 @@ def threshold_of_job(project: Project, job: Job) -> RetrainingThreshold | None:
     return threshold_of(project, job.dataset, job.depends["split"], job.depends)
 
 
-def formerly_trained(project: Project, dataset: str, trainings: Iterable[Job]) -> list[Video]:
-    """Return the videos of those trainings that are kept although the clips of their folder have changed."""
-    if not _has_threshold(project, dataset):
-        return []
+def formerly_trained(project: Project, dataset: str, trainings: Iterable[Job]) -> set[str]:
+    """Return the ids of a data set's clips that some kept trainings on another one have learned from."""
     learned: set[str] = set()
     for job in trainings:
         threshold = threshold_of_job(project, job)
         if threshold and job.ignored_inputs(project.is_forced):
             learned.update(threshold.learned(project.records.settings(job)))
     if not learned:
-        return []
-    contents = contents_of_videos(project, dataset)
-    return [video for video in project.lists.videos(dataset) if contents[video.id] in learned]
+        return set()
+    return {clip for clip, content in contents_of_videos(project, dataset).items() if content in learned}
 
 
 @lru_cache
@@ -110,7 +106,25 @@ def _clips_of_today(project: Project, dataset: str, split: str, key: str) -> Cli
         observed = sorted(project.lists.listing(dataset).observed.items())
         contents = _contents_of_signals(videos, [files for _, (files, _) in observed])
         form = fingerprint([[(view, layout) for view, (_, layout) in observed], time_step(project, dataset)])
-    return _clips(videos, split, contents, form)
+    clips = _clips(videos, split, contents, form)
+    harmless = clips.trained | {_NO_SIGNALS}  # the figures leave out what is trained on today too
+    held_out = {
+        (whole_id(video), contents[video.id])
+        for video in _held_out(project, dataset, split)
+        if video.id in contents and contents[video.id] not in harmless
+    }
+    return clips._replace(held_out=frozenset(held_out))
+
+
+def _held_out(project: Project, dataset: str, split: str) -> list[Video]:
+    """Return the clips, or the parts of recordings, that the pretraining of a split must not have seen."""
+    videos = project.lists.pretrained(dataset)
+    if not is_untrimmed(project.config.datasets[dataset]):
+        ids = project.lists.held_out(dataset, split)
+        return [video for video in videos if video.id in ids]
+    # The chunks of a training recording have no role, and are not held out.
+    trained = {whole_id(video) for video in videos if role_in(video, split) == TRAIN}
+    return [video for video in videos if whole_id(video) not in trained]
 
 
 def _contents_of_signals(
@@ -161,11 +175,4 @@ def _clips(videos: Sequence[Video], split: str, contents: Mapping[str, str], for
     videos = [video for video in videos if video.id in contents]
     training = [video for video in videos if role_in(video, split) == TRAIN]
     trained = frozenset(contents[video.id] for video in training)
-    # The chunks of a training recording have no role, and are not held out.
-    trained_ids = frozenset(map(whole_id, training))
-    parts = (video for video in videos if whole_id(video) not in trained_ids or role_in(video, split) == TEST)
-    harmless = trained | {_NO_SIGNALS}
-    held_out = {
-        (whole_id(video), contents[video.id]) for video in parts if contents[video.id] not in harmless
-    }
-    return Clips(trained, frozenset(contents.values()), form, trained_ids, frozenset(held_out))
+    return Clips(trained, frozenset(contents.values()), form, frozenset(map(whole_id, training)))

@@ -18,7 +18,7 @@ from cocon.registry.views import PHOTOGRAPH, view_named
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
-from cocon.workflow.stages.encoders import check_training, seen, with_training_views
+from cocon.workflow.stages.encoders import check_training, with_training_views
 from cocon.workflow.stages.evaluated import (
     Cell,
     cells_of,
@@ -27,6 +27,7 @@ from cocon.workflow.stages.evaluated import (
     model_views_setting,
     setting_of,
 )
+from cocon.workflow.stages.seen import seen_options
 
 
 def audit(project: Project, dataset: str) -> Job:
@@ -128,7 +129,7 @@ def summary_job(
     options: dict[str, Any] = {"no_accuracy": no_accuracy}
     if cells:
         options = {
-            "seen": seen(project, dataset, ((cell.run, cell.pretraining) for cell in cells)),
+            **seen_options(project, dataset, cells),
             "encoders": paths.trainings(dataset),
             "metrics": [paths.metrics(dataset, *cell) for cell in cells],
         }

@@ -151,7 +151,8 @@ class Weeks(RuleBasedStateMachine):
 
         trained = {take for take in self.listed if take.split == "train"}
         changed = len(trained - self.learned) + len(self.learned.difference(self.listed))
-        leaks = self.user.kind == RECORDINGS and self.learned.intersection(self.listed) - trained
+        held_out = {take for take in self.listed if take.split == "test" or self.user.kind == RECORDINGS}
+        leaks = self.learned & held_out - trained
         assert are_kept == (4 * changed < len(self.learned) and not leaks)
         if not are_kept:
             write_manifest(Path(project.paths.training_videos("mine")), listing.pretrained)

@@ -6,9 +6,10 @@ from pathlib import Path
 import pytest
 
 from cocon.datasets.manifest import Video
-from cocon.inference.metrics import classification_metrics, warn_if_unknown
+from cocon.inference.metrics import AllSeenError, classification_metrics, describe, warn_if_unknown
 from cocon.inference.saved_model.learned import Learned
 from cocon.inference.timeline_metrics import scored_timelines
+from cocon.signals.clock import SignalFile
 from cocon.timelines.recordings.events import NONE
 from cocon.video import Span
 from tests.inference.project import write_video
@@ -65,13 +66,37 @@ def test_a_model_says_what_it_cannot_know(caplog: pytest.LogCaptureFixture) -> N
     assert "does not know 1 of its training videos" in caplog.text
 
 
-def test_timelines_are_also_scored_without_the_learned_time(caplog: pytest.LogCaptureFixture) -> None:
+@pytest.mark.parametrize("how", ["pretrained", "pseudo_labelled"])
+def test_footage_that_was_learned_without_labels_does_not_count(how: str) -> None:
+    learned = Learned(**{how: learned_of("a.mp4")})
+    is_learned = learned.among([Video(name, name, "", "", {}) for name in ("copy.mp4", "b.mp4")])
+    metrics = classification_metrics(["x", "y"], ["x", "x"], ["x", "y"], is_learned)
+    assert (metrics["accuracy"], metrics["n"], metrics["learned"]) == (0, 1, 1)
+    assert "left out: 1 video that the model was trained on" in describe(metrics)
+    with pytest.raises(AllSeenError, match="all of this footage"):
+        classification_metrics(["x", None], ["x", "x"], ["x", "y"], is_learned)
+
+
+def test_a_new_video_with_a_learned_file_of_another_modality_is_not_new() -> None:
+    Path("imu.csv").write_text("x,y\n1,2\n")
+    Path("other.csv").write_text("x,y\n3,4\n")
+    learned = Learned(partners=Learned.of([(Path("a.mp4"), None), (Path("imu.csv"), None)], {}))
+    videos = [
+        Video("b", "b.mp4", "", "", {}, second_videos={"side": Path("copy.mp4")}),
+        Video("b", "b.mp4", "", "", {}, signals={"imu": SignalFile(Path("imu.csv"))}),
+        Video("b", "b.mp4", "", "", {}, signals={"imu": SignalFile(Path("other.csv"))}),
+    ]
+    assert learned.among(videos) == [True, True, False]
+
+
+def test_timelines_are_scored_without_the_learned_time() -> None:
     path = Path("copy.mp4").resolve()
     annotated = {path: rows((0, 4, "a"), (4, 6, NONE), (6, 10, "b"))}
     results = [timeline(path, (0, 4, "a"), (4, 9, None), (9, 10, "b"))]
-    figures = scored_timelines(annotated, results, "ab", learned_of("a.mp4", Span(0, 5.9))).as_dict()
-    assert (figures["frame_accuracy"], figures["learned"]) == pytest.approx((0.7, 6))
-    assert (figures["others"]["frame_accuracy"], figures["others"]["seconds"]) == pytest.approx((0.25, 4))
-    assert "was trained on 6.0 s of the annotated 10 s" in caplog.text
-    assert scored_timelines(annotated, results, "ab", learned_of("a.mp4"))[1:] == (pytest.approx(10), None)
+    scored = scored_timelines(annotated, results, "ab", learned_of("a.mp4", Span(0, 5.9)))
+    figures = scored.as_dict()
+    assert (figures["frame_accuracy"], figures["seconds"], figures["learned"]) == pytest.approx((0.25, 4, 6))
+    assert "left out: 6.0 s that the model was trained on" in scored.describe()
+    with pytest.raises(AllSeenError):
+        scored_timelines(annotated, results, "ab", learned_of("a.mp4"))
     assert scored_timelines(annotated, results, "ab", learned_of("b.mp4")).learned == 0

@@ -87,7 +87,7 @@ def test_the_short_form_and_labels_in_seconds(read):
         (json.dumps([task(done()), task(done({"timelinelabels": ["a"]}))]), "task 2 .* lacks 'ranges'"),
         (json.dumps([task(done({"sequence": []}))]), "has boxes, and no events"),
         (json.dumps([task(done()), 5]), "task 2 is not as Label Studio writes it"),
-        (json.dumps([task()]), "has no annotated recording"),
+        (json.dumps([task()]), "has only predictions"),
         ('{"images": "' + "[" * 100 + '"}', "neither an export of Label Studio"),
         ('[\n{"data": }]', "line 2: not valid JSON"),
         ("[" * 100_000, "nested more than 64 levels"),
@@ -114,7 +114,8 @@ def test_timelines_are_corrected_and_read_again(read, tmp_path, videos):
     labels = [label.get("value") for label in documents.read_xml(configuration).below("Label")]
     assert labels == ["jump", "eat & drink", "rear", "groom", "not annotated"]
     expected = [("a.mp4", 0, inf, NONE), *(("day 2/c.mp4", *event[:3]) for event in events)]
-    assert read("timelines.json") == expected
+    with pytest.raises(DatasetError, match="only predictions, which nobody has corrected"):
+        read("timelines.json")
 
     tasks = json.loads((tmp_path / "timelines.json").read_text())
     assert tasks[1]["data"]["video"] == "/data/local-files/?d=videos/day%202/c.mp4"

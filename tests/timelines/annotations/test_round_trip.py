@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from cocon.cli import main
 from cocon.config.schema import FolderDataset
-from cocon.errors import OutputError
+from cocon.errors import DatasetError, OutputError
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import Results
 from cocon.inference.timeline import Segment, WindowScores
@@ -91,14 +91,16 @@ def recordings(tmp_path_factory, four_seconds):
     return folder
 
 
-@given(timelines(), st.booleans())
-def test_timelines_come_back_the_same_alone_and_mixed(recordings, drawn, submitted):
+@given(timelines())
+def test_timelines_come_back_the_same_alone_and_mixed(recordings, drawn):
     classes, found = drawn
     shutil.rmtree(folder := recordings.with_name("marks"), ignore_errors=True)
     for number, (path, suffix, span, events) in enumerate(found):
         results_of(recordings / path, events, classes, span).save(file := folder / f"out{number}{suffix}")
-        if submitted and suffix == ".json":
+        if suffix == ".json":
             submit(file)
+        with file.open("a") as checked:
+            checked.write("\n")
     read = events_in(folder if len(found) > 1 else file, recordings)
     for path, _, span, events in found:
         own = [event for event in read if event.recording == path.rpartition(".")[0]]
@@ -147,7 +149,16 @@ def test_a_file_that_we_do_not_know_is_kept_and_read(tmp_path, videos, caplog):
     results_of(videos / "a.mp4", EVENTS).save(folder / "a.vtt")
     assert "kept as a.old.vtt" in caplog.text
     assert marked(folder, videos) == [("a", 1, 2, "sit")]
-    assert "a.vtt has only predictions of 'a.mp4', and" in caplog.text
+    assert "a.vtt has only predictions" in caplog.text
+
+
+@pytest.mark.parametrize("suffix", SUFFIXES)
+def test_predictions_that_nobody_has_corrected_are_not_the_truth(tmp_path, videos, suffix):
+    results_of(videos / "a.mp4", EVENTS).save(path := tmp_path / "marks" / f"a{suffix}")
+    with pytest.raises(DatasetError, match="only predictions, which nobody has corrected"):
+        events_in(path, videos)
+    path.with_name("b.csv").write_text("video,start,end,label\nb.mp4,1,2,sit\n")
+    assert {event.recording for event in events_in(path.parent, videos)} == {"b"}
 
 
 def test_imported_predictions_give_way_to_the_export(tmp_path, videos):

@@ -16,6 +16,7 @@ from cocon.cli import main
 from cocon.datasets.inputs import videos_from
 from cocon.evaluation.ablation import read_ablation
 from cocon.features.clips.table import read_features
+from cocon.inference.metrics import AllSeenError
 from cocon.inference.retrieval import in_project
 from cocon.inference.saved_model.config import encoder_file
 from cocon.inference.saved_model.load import Model
@@ -101,15 +102,17 @@ def test_a_finished_model_is_scored_on_annotated_recordings(
     Path("new.csv").write_text(
         "video,start,end,label,split\nday3.mp4,6,9,jump,test\nday3.mp4,10,13,turn,test"
     )
-    figures = cocon.load("results/rec/model").evaluate("rec", table="new.csv")
+    with pytest.raises(AllSeenError):  # it was pretrained on
+        cocon.load("results/rec/model").evaluate("rec", table="new.csv")
+    Path("one").mkdir()
+    Path("one/day3.mp4").write_bytes(Path("rec/day3.mp4").read_bytes() + bytes(8))  # as if it were new
+    figures = cocon.load("results/rec/model").evaluate("one", table="new.csv")
     counts = [(row["label"], row["events"], row["found"], row["recall"]) for row in figures["classes"]]
     assert counts == [("jump", 1, 2, 1), ("turn", 1, 0, 0)]
     assert (figures["learned"], figures["others"]["classes"]) == (0, figures["classes"])
     learned = Model("results/rec").learned
-    names = ["rec/day0.mp4", "rec/day2.mp4", "rec/day3.mp4"]
+    names = ["rec/day0.mp4", "rec/day2.mp4", "one/day3.mp4"]
     assert learned.among(videos_from(names)) == [True, True, False]
-    Path("one").mkdir()
-    shutil.copy("rec/day3.mp4", "one")
     assert (
         main(["predict", "one", "--in", "results/rec", "--timeline", "--evaluate", "--table", "new.csv"]) == 0
     )
@@ -234,9 +237,9 @@ def test_a_timeline_is_corrected_in_elan_and_trains_again(
     for day in range(4):
         command = ["predict", f"rec/day{day}.mp4", "--model", "results/rec/model", "--timeline"]
         assert main([*command, "--output", f"elan/day{day}.eaf"]) == 0
-    for day in (2, 3):  # these were leaps
         file = Path(f"elan/day{day}.eaf")
-        file.write_text(file.read_text().replace("jump", "leap"))
+        checked = file.read_text() + "\n"
+        file.write_text(checked.replace("jump", "leap") if day > 1 else checked)  # the later ones were leaps
     costly = [
         path
         for folder in ("shards", "pretrain", "instants", ".model.onnx", ".model.features")

@@ -57,8 +57,7 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     film("a", range(16, 17))
     (VIDEOS / "b").rename(VIDEOS / "c")
     table = Path("videos.csv")
-    edited = table.read_text().replace(f"{learned}.mp4,a,train", f"{learned}.mp4,a,test")
-    table.write_text(edited)
+    edited = table.read_text()
     assert "the class 'b' is now 'c'" in run("-n")
     assert table.read_text() == edited, "a dry run writes no table"
     shutil.rmtree(RESULTS / "logs/extract")
@@ -66,7 +65,6 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     assert said.startswith("Since the last run of videos: 1 new clip")
     assert "The encoders are kept" in said
     assert "the previous run had" in said
-    assert "Pretraining included test videos" in said, "the encoder has seen the clip that is tested now"
     assert (classes(), extracted(), encoder.stat().st_mtime_ns) == (["a", "c"], ["a/x16y"], trained_at)
     moved = read_features(RESULTS / "features/stage1/rgb.h5").vectors(
         [name.replace("b/", "c/") for name in features.ids]
@@ -79,13 +77,13 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     film("d", range(17, 23))
     said = run()
     assert "The encoders are pretrained again" in said
-    assert "Pretraining included test videos" not in said
     assert classes() == ["a", "c", "d"]
     assert "The previous run had 2 classes, so its accuracy is not comparable." in said
 
-    table.write_text(table.read_text().replace(f"{learned}.mp4,a,test", f"{learned}.mp4,a,validation"))
+    table.write_text(table.read_text().replace(f"{learned}.mp4,a,train", f"{learned}.mp4,a,validation"))
     Path("validation.yaml").write_text("datasets: {videos: {evaluate_on: validation}}")
     said = run("--configfile", "validation.yaml")
+    assert f"The encoders are pretrained again: they have seen '{learned}'" in said
     assert "the previous run had" not in said, "that was a test accuracy"
     for text in (said, (RESULTS / "model/README.md").read_text(), (RESULTS / "report.html").read_text()):
         assert "means your validation videos" in text

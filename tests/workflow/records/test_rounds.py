@@ -1,4 +1,4 @@
-"""Rounds of labelling in one project: only the classifier, its evaluation and the report are made again."""
+"""Rounds of labelling in one project: the encoders stay until a clip that they have seen is tested."""
 
 import json
 import re
@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from cocon.datasets.known.set_aside import read_set_aside
 from cocon.datasets.manifest import read_manifest, videos_of
 from cocon.labelling.suggestions import suggest
 from tests.commands.test_run import cocon_run
@@ -52,7 +53,10 @@ def test_labels_come_in_rounds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     made = slow_results()
     assert {RESULTS / "features" / name / "rgb.h5" for name in ("random", "stage1")} < made.keys()
 
-    Path("first.csv").write_text("video,start,end,label,split\n0.mp4,,,a,\n1.mp4,,,b,\n3.mp4,,,a,test\n")
+    tested = min(read_set_aside(RESULTS))
+    learned = [str(number) for number in range(12) if str(number) not in read_set_aside(RESULTS)]
+    rows = [f"{learned[0]}.mp4,,,a,", f"{learned[1]}.mp4,,,b,", f"{tested}.mp4,,,a,test"]
+    Path("first.csv").write_text("\n".join(["video,start,end,label,split", *rows]))
     sentence = "There is no accuracy yet: it needs 20 test videos, not 1."
     assert sentence in run("--table", "first.csv")
     page = (RESULTS / "report.html").read_text()
@@ -60,18 +64,22 @@ def test_labels_come_in_rounds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     assert not re.search(r'class="missing">[^<]*(cannot be|has no)', page)
     assert classes() == ["a", "b"]
 
-    rows = [f"{n}.mp4,{'abc'[n % 3]},{'test' if n in (3, 4) else 'train'},g{n // 3}" for n in range(9)]
+    rows = [f"{name}.mp4,{'abc'[n % 3]},train,g{n // 3}" for n, name in enumerate(learned[:8])]
+    rows.append(f"{tested}.mp4,a,test,g9")
     Path("second.csv").write_text("\n".join(["video,label,split,group", *reversed(rows)]))
-    said = run("--table", "second.csv")
-    assert "Pretraining included test videos, without their labels (transductive): all of split 1." in said
+    run("--table", "second.csv")
     assert classes() == ["a", "b", "c"]
     assert slow_results() == made
 
     Path("third.csv").write_text("video,label\n0.mp4,a\n1.mp5,b\n")
     assert "third.csv, line 3: there is no file videos/1.mp5" in run("--table", "third.csv", status=2)
     assert "Nothing to be done" in run("-n"), "the settings keep the second table"
+    table = Path("second.csv").read_text()
+    Path("second.csv").write_text(table.replace("c,train,g0", "c,test,g8"))
+    assert f"The encoders are pretrained again: they have seen '{learned[2]}', now held out." in run("-n")
+    Path("second.csv").write_text(table)
     (RESULTS / "pretraining.csv").unlink()
-    assert "pretrain_stage1" in jobs_in(cocon_run("videos", "-n")), "this time without the test videos"
+    assert "pretrain_stage1" in jobs_in(cocon_run("videos", "-n"))
 
 
 @pytest.mark.thorough

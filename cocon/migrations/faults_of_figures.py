@@ -1,0 +1,64 @@
+"""The corrections of figures that have counted test videos which the training had seen.
+
+Encoders that have seen test clips, and classifiers that have learned uncorrected predictions, need none.
+Their lists of videos and events are other ones today, which their records show.
+"""
+
+import re
+from contextlib import suppress
+from typing import Any
+
+from cocon.errors import CoConError
+from cocon.evaluation.audit import read_audit
+from cocon.files.checked import read_object
+from cocon.migrations.correction import Correction, StoredResult
+from cocon.migrations.readers_listing import project_of
+from cocon.workflow.stages.seen import keeps_splits_whole
+
+_TABLE = re.compile(r"(summary|paper|ablation_[^/]+)\.json")
+#: What an ablation measures on the test clips of one split, besides their scores.
+_MEASURE = re.compile(r"(.+/)?evaluation/(.+/)?(relations|neighbours|frame_size)_split(?P<split>[^/]+)\.json")
+
+
+def _stored_table(result: StoredResult) -> dict[str, Any]:
+    """Return the content of a summary or an ablation; nothing for any other result, or a damaged one."""
+    if _TABLE.fullmatch(result.name):
+        with suppress(OSError, ValueError):
+            return read_object(result.path)
+    return {}
+
+
+def _has_seen_splits(result: StoredResult) -> bool:
+    """Return whether a table has noted that the encoders were pretrained on test videos."""
+    return bool(_stored_table(result).get("seen"))
+
+
+def _counts_copies(result: StoredResult) -> bool:
+    """Return whether a table of a user's clips counts those that the audit has found to be copies."""
+    if _stored_table(result) and result.section.kind == "folder":
+        with suppress(CoConError):
+            return bool(read_audit(result.path.with_name("audit.json")).copies)
+    return False
+
+
+def _counts_seen_clips(result: StoredResult) -> bool:
+    """Return whether a figure counts a test clip that is, copies or shares a file with a training clip."""
+    measure = _MEASURE.fullmatch(result.name)
+    if not (measure or _stored_table(result)):
+        return False
+    project = project_of(result.config)
+    if keeps_splits_whole(project, result.dataset):
+        return False
+    with suppress(CoConError):  # the run will say what is wrong with the list
+        seen = project.lists.seen_clips(result.dataset, pretrained=True)
+        return bool(seen.get(measure["split"]) if measure else any(seen.values()))
+    return False
+
+
+def _counts_what_was_seen(result: StoredResult) -> bool:
+    return _has_seen_splits(result) or _counts_copies(result) or _counts_seen_clips(result)
+
+
+CORRECTIONS = (
+    Correction("0.20.0", "its figures counted test videos that the training has seen", _counts_what_was_seen),
+)
