@@ -62,7 +62,7 @@ COMMAND = re.compile(r"\b(?:cocon (\w+)|view-extractors) [^`\n]*")
 #: options of other programs, and variables of CSS
 FOREIGN = re.compile(
     r"\b(conda install|conda env|docker|sleap-convert|sbatch|squeue|pip|wsl|snakemake) |"
-    r"--index-url|--nodes|--signal|-per-node|: var\("
+    r"--index-url|--nodes|--signal|-per-node|--series:|: var\("
 )
 #: these also name a classifier and a kind of file, wherever those are spoken of
 NAMES = {"--fast", "--per-window"}

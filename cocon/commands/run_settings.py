@@ -13,24 +13,14 @@ from typing import Any
 from cocon.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
 from cocon.commands.run_guide import Choices
 from cocon.commands.run_tables import one_table
+from cocon.config.advised_commands import OPTIONS_OF_KEYS
 from cocon.config.defaults import with_new_defaults
 from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Columns, Config
+from cocon.datasets.own.subjects import Subjects
 from cocon.errors import ConfigError
 
 log = logging.getLogger(__name__)
-
-#: the options that set keys of other names
-_FLAGS = {
-    "follow_folders": "--follow-folders",
-    "model_views": "--model-views",
-    "published_teachers": "--published-models",
-    "columns": "--column",
-    "observed": "--view",
-    "precomputed": "--view",
-    "frame_rate": "--rate",
-    "motif_names": "--motif-names",
-}
 
 
 def with_settings_of_targets(
@@ -117,24 +107,13 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
                 f"--recipe {choices.recipe} differs from the recipe {section.recipe} that {name} has",
                 "leave the option out, or change `recipe` in its settings, which replaces the results",
             )
-        by_motion = config.recipe_of(name).extraction.mask.backend == "motion"
-        by_motion |= not {"mask", "pose"} & {*config.views_of(name)}
-        is_known = "mask" not in section.precomputed
-        if choices.subjects and is_known and (choices.subjects == "other") != by_motion:
-            log.warning(
-                "--subjects %s is ignored: %s has settings; delete them first", choices.subjects, name
-            )
+        if choices.subjects:
+            _check_subjects(config, name, choices.subjects)
         table = getattr(section, "table", None)
         if keys := chosen_keys(config, name, choices):
             overrides[name] |= keys
             if "columns" in keys:  # sections are merged, so a key that is reset has to be named
                 overrides[name]["columns"] = Columns.model_validate(keys["columns"]).model_dump(mode="json")
-            if not choices.dry_run:
-                flags = (
-                    " and ".join(_FLAGS.get(key, f"--{key}") for key in keys if key != "untrimmed")
-                    or "untrimmed"
-                )
-                log.warning("%s applies to this run only; to keep it, change the settings of %s", flags, name)
         elif choices.table and not (table and table.resolve() == choices.table.resolve()):
             raise ConfigError(
                 f"--table {choices.table} is not the table in the settings of {name}",
@@ -143,12 +122,30 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
             )
         if models is not None and list(models) != list(section.published_models):
             overrides[name]["published_models"] = list(models)
-            log.warning(
-                "--published-models applies to this run only; to keep it, write `published_models: [%s]` "
-                "into the settings of %s",
-                *(", ".join(models), name),
-            )
+        if name in overrides:
+            flags = " and ".join(dict.fromkeys(OPTIONS_OF_KEYS.get(key, key) for key in overrides[name]))
+            keys_to_set = ", ".join(f"`{key}`" for key in overrides[name])
+            log.info("%s applies to this run only; to keep it, set %s for %s", flags, keys_to_set, name)
     return overrides
+
+
+def _check_subjects(config: Config, name: str, subjects: Subjects) -> None:
+    """Raise a ConfigError if the settings of a data set are clearly those for other subjects."""
+    section = config.datasets[name]
+    if "mask" in section.precomputed:
+        return
+    views = config.views_of(name)
+    follows_motion = config.recipe_of(name).extraction.mask.backend == "motion"
+    are_for_persons = "pose" in views and not follows_motion
+    are_for_others = "pose" not in views and "pose" in config.views and "mask" in views and follows_motion
+    differs = are_for_persons if subjects == "other" else are_for_others
+    if differs:
+        raise ConfigError(
+            f"--subjects {subjects} differs from the subjects that the settings of {name} are for",
+            "leave the option out, or delete these settings, which replaces the results",
+        )
+    if subjects == "persons" and "pose" not in views:  # its user may have taken that view out
+        log.warning("--subjects persons adds no poses: the settings of %s have other views", name)
 
 
 def data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:

@@ -26,6 +26,22 @@ _KEPT: dict[tuple[str, ...], str] = {
     ("--configfile", "--configfiles"): "*",
 }
 
+#: The option of ``cocon run`` that sets each of some keys of a data set.
+OPTIONS_OF_KEYS = {
+    "columns": "--column",
+    "follow_folders": "--follow-folders",
+    "frame_rate": "--rate",
+    "model_views": "--model-views",
+    "motif_names": "--motif-names",
+    "motifs": "--motifs",
+    "observed": "--view",
+    "precomputed": "--view",
+    "published_models": "--published-models",
+    "published_teachers": "--published-models",
+    "table": "--table",
+    "unmarked": "--unmarked",
+}
+
 
 def run_command(arguments: str) -> str:
     """Return ``cocon run`` with some targets and options, and with the options of the present run.

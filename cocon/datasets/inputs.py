@@ -88,7 +88,7 @@ def videos_from(
         elif path.suffix.lower() in (*_TABLE_SUFFIXES, *JSON_SUFFIXES):
             videos = read_videos(path, root, columns, labels, completes_names=not signals)
             if not (root or signals):  # a table of tracks may name the videos that were tracked
-                _warn_if_all_are_missing(path, videos)
+                _refuse_if_all_are_missing(path, videos)
         else:
             videos = [Video(os.fspath(given), path, "", "", {})]
         for video in videos:
@@ -134,11 +134,11 @@ def unique_videos(videos: Sequence[Video]) -> list[Video]:
     return list(by_id.values())
 
 
-def _warn_if_all_are_missing(table: Path, videos: Iterable[Video]) -> None:
+def _refuse_if_all_are_missing(table: Path, videos: Iterable[Video]) -> None:
     if not any(os.path.exists(file) for video in videos for file in Footage.of(video.path).files):
-        log.warning(
-            "no file of %s exists; its paths start from its own folder or the working folder",
-            printable(table),
+        raise DatasetError(
+            f"no file of {printable(table)} exists",
+            "its paths start from its own folder or the working folder",
         )
 
 

@@ -35,6 +35,7 @@ from cocon.inference.views.features import FeatureExtractor, borrowed_torch
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.windows import Windows
 from cocon.migrations.corrections import corrected_answers
+from cocon.migrations.signals import has_unjoined_hands
 from cocon.models.network import build_network
 from cocon.models.tcn import Tcn
 from cocon.registry.views import by_origin, shards_of, view_named
@@ -252,6 +253,7 @@ class _AsModel:
             classes=(),
             views=tuple(config.views),
             extraction={name: view.extraction for name, view in config.views.items()},
+            misread=tuple(name for name, view in config.views.items() if has_unjoined_hands(view.extraction)),
             observed=config.observed,
             clip=config.clip,
             mirror=False,

@@ -18,11 +18,11 @@ from cocon.datasets.partners.offsets import Offsets, offset_in
 from cocon.datasets.partners.placing import place_signals
 from cocon.datasets.partners.search import PartnerSearch, ViewSource
 from cocon.datasets.precomputed import with_precomputed
-from cocon.errors import ConfigError, DatasetError
+from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.readings import MAIN_CAMERA, reading_for, split_frame_rate, with_readings
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.views.observed import ObservedModel
-from cocon.registry.views import SECOND_VIDEO, SIGNAL
+from cocon.registry.views import SECOND_VIDEO, SIGNAL, by_origin
 from cocon.signals.clock import SignalFile
 from cocon.signals.finding import is_overlay
 from cocon.signals.measures import Measures
@@ -93,6 +93,7 @@ def _with_observed_views(
     if beside:
         videos = [video for video in videos if not is_overlay(video.path)] or videos
     names = [name for name in sorted(config.needed) if name in given.views or name not in beside]
+    _refuse_misread(names, model)
     sources = [_source(name, model, given) for name in names]
     for source in sources:
         if source.is_video and source.folder:
@@ -130,6 +131,17 @@ def _with_observed_views(
         if are_clips:  # The timeline of a recording says what it lacks.
             _warn_of_lacking(videos, name, given)
     return videos
+
+
+def _refuse_misread(names: Sequence[str], model: Trained) -> None:
+    """Raise CheckpointError if new files of these views would be read unlike those of the training."""
+    misread = {*by_origin(model.config.misread)}
+    misread.update(name for name, observed in model.observed.items() if observed.is_misread)
+    if unfit := [name for name in names if name in misread]:
+        raise CheckpointError(
+            f"the model has learned misread files of {listed(unfit)}, so new ones do not fit it",
+            "`cocon run` in its project trains it again",
+        )
 
 
 def _source(name: str, model: Trained, given: GivenViews) -> ViewSource:

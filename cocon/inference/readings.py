@@ -11,11 +11,14 @@ from dataclasses import replace
 from cocon.datasets.frame_folders import example_folder
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
-from cocon.errors import ConfigError
+from cocon.errors import CheckpointError, ConfigError
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.registry.views import SECOND_VIDEO, by_origin
+from cocon.text.terminal import printable
+from cocon.video import Footage
 from cocon.video.reading import Reading
 from cocon.video.sequence import has_timestamps
+from cocon.video.series import series_in
 from cocon.video.whole import USUAL_FPS
 
 log = logging.getLogger(__name__)
@@ -46,7 +49,10 @@ def with_readings(videos: Sequence[Video], config: ModelConfig, given: GivenView
 
     Raises:
         ConfigError: a frame rate is given, but no video is a folder of images.
+        CheckpointError: the model would get other input than it has learned.
     """
+    if MAIN_CAMERA in by_origin(config.misread):
+        _refuse_several_series(videos)
     cameras = {MAIN_CAMERA, *(name for video in videos for name in video.second_videos)}
     readings = {camera: reading_for(config, given, camera) for camera in sorted(cameras)}
     main_rate, _ = split_frame_rate(config, given)
@@ -55,6 +61,19 @@ def with_readings(videos: Sequence[Video], config: ModelConfig, given: GivenView
     elif not any(example_folder(video.files) for video in videos):
         raise ConfigError("a rate is for tracks and sensors or folders of frames, and these are only videos")
     return [replace(video, readings=readings) for video in videos]
+
+
+def _refuse_several_series(videos: Sequence[Video]) -> None:
+    """Raise CheckpointError for a folder whose colour frames lie beside other pictures, such as depth."""
+    for video in videos:
+        series = series_in(Footage.of(video.path).files[0])
+        if sum(len(names) > 1 for names in series.values()) > 1:
+            raise CheckpointError(
+                f"the model has learned other pictures than the colour frames, which {printable(video.id)} "
+                "would give it",
+                "`cocon run` in its project trains it again; or give folders with only the series that it "
+                "has learned",
+            )
 
 
 def _log_assumed_rate(videos: Sequence[Video], reading: Reading) -> None:

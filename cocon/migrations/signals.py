@@ -25,13 +25,16 @@ def has_furniture(parameters: Mapping[str, Any]) -> bool:
 
 def has_unjoined_hands(parameters: Mapping[str, Any]) -> bool:
     """Return whether they are those of MediaPipe's pose and hands, each with a depth of its own."""
-    return {"pose_0", "left_hand_0"} <= _points_of_former_reader(parameters)
+    if not {"pose_0", "left_hand_0"} <= _points_of_former_reader(parameters):
+        return False
+    _, dimensions = parameters["layout"]
+    return bool(dimensions > 2)
 
 
 def _points_of_former_reader(parameters: Mapping[str, Any]) -> set[str]:
     """Return the names of a view's points if its skeletons were read as by 0.13.0, and else none."""
     match parameters:
-        case {"options": [_, bool()] | [_, bool(), _], "layout": {"columns": [*columns]}}:
+        case {"options": [_, bool()] | [_, bool(), _], "layout": [[*columns], _]}:
             return {point for _, point in columns}
     return set()
 

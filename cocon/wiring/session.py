@@ -34,7 +34,7 @@ from cocon.wiring import checked, cluster_jobs
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.execution import Execution, speed_up_local_jobs
 from cocon.wiring.finished import FinishedResults
-from cocon.wiring.forgotten_files import ForgottenFiles
+from cocon.wiring.forgotten_settings import ForgottenSettings
 from cocon.wiring.machine import Machine
 from cocon.wiring.metadata import Metadata
 from cocon.wiring.own_folders import OwnFolders
@@ -107,7 +107,7 @@ class Session:
         self._locks = RunLocks(Path.cwd())
         self._finished = FinishedResults(workflow, self.project.records, self.reruns)
         self._metadata = Metadata(workflow, self.project, self.reruns)
-        self._forgotten_files = ForgottenFiles(workflow, self.project, self.reruns, self.request)
+        self._forgotten_settings = ForgottenSettings(workflow, self.project, self.reruns, self.request)
         self._own_folders = OwnFolders(workflow, self.project, self.reruns, self._locks)
         self._execution = Execution(workflow)
         self._process_guard = ExitStack()
@@ -182,7 +182,7 @@ class Session:
 
     def _check_plan(self) -> None:
         self.downloads.after_planning()
-        self._forgotten_files.check()
+        self._forgotten_settings.check()
         self._own_folders.check()
         self.reruns.after_planning()
         self._plan.check_settings(self.reruns.datasets)
@@ -250,13 +250,13 @@ class Session:
     def _save_metadata(self) -> None:
         free_datasets = self._free_datasets()
         self._metadata.save(free_datasets)
-        self._forgotten_files.save(free_datasets)
+        self._forgotten_settings.save(free_datasets)
         self._own_folders.save()
 
     @checked
     def _after_download(self) -> None:
         """Check and prepare the jobs that could only be planned now."""
-        self._forgotten_files.check()
+        self._forgotten_settings.check()
         self.repairs.check()
         self._plan.check_settings(self.reruns.datasets)
         self.machine.warn_of_large_jobs()

@@ -27,15 +27,14 @@ def read_settings(workflow: Any, document: Mapping[str, Any]) -> tuple[Config, l
     return config, list(config.listed_datasets)[:1]
 
 
-def settings_with_files(workflow: Any, files: Sequence[Path]) -> Config:
-    """Return the configuration that a run would have with other files after ``--configfile``.
+def settings_with(workflow: Any, files: Sequence[Path], changes: Mapping[str, Any]) -> Config:
+    """Return the configuration that a run would have with another ``--configfile`` and ``--config``.
 
     Raises:
         ConfigError: these settings are not valid.
     """
-    changes = workflow.config_settings.config
     if workflow.config_settings.replace_workflow_config and files:
-        document = merged(*map(as_snakemake_reads, files), changes or {})
+        document = merged(*map(as_snakemake_reads, files), changes)
         return load_config(*files, overrides=document, lenient=True)
     return load_settings(files=files, changes=changes, lenient=True)
 

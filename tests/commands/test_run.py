@@ -268,8 +268,10 @@ def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
     assert "--recipe large differs from the recipe small that my_clips has" in refusal
     refusal = cocon_run("results/demo/manifest.csv", "--model-views", "rgb", "-n", status=2)
     assert "--model-views needs a dataset" in refusal
+    refusal = cocon_run("eval_hmdb51", "--subjects", "other", "-n", status=2)
+    assert "--subjects other differs from the subjects that the settings of hmdb51 are for" in refusal
     output = cocon_run(str(clips), "--published-models", "none", "--recipe", "small", "-n")
-    assert "write `published_models: []` into the settings of my_clips" in output
+    assert "--published-models applies to this run only; to keep it, set `published_models`" in output
     assert "download" not in jobs_in(output)
     assert output.count("Job stats:") == 1
     assert "Reason" not in output, "single jobs are shown only with -v"

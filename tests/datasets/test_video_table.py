@@ -112,14 +112,10 @@ def test_a_folder_obeys_its_layout_and_shows_it() -> None:
     assert "cannot be written" in list(preview(videos, Path("a.mp4/r.jpg")))[-1]
 
 
-def test_a_table_without_any_of_its_files_says_where_paths_start(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_a_table_without_any_of_its_files_says_where_paths_start(tmp_path: Path) -> None:
     table = tmp_path / "clips.csv"
     table.write_text("video\nx.mp4\ny.mp4\n")
-    videos_from([table])
-    assert "its paths start from its own folder or the working folder" in caplog.text
-    caplog.clear()
+    with pytest.raises(DatasetError, match="its paths start from its own folder or the working folder"):
+        videos_from([table])
     (tmp_path / "x.mp4").touch()
-    videos_from([table])
-    assert "its paths start" not in caplog.text
+    assert len(videos_from([table])) == 2

@@ -273,7 +273,8 @@ def test_copies_of_training_videos_are_counted_and_left_out(
 
 
 def test_no_accuracy_is_printed_if_no_video_can_be_read(capfd: pytest.CaptureFixture[str]) -> None:
-    Path("t.csv").write_text(f"video,label\ngone.mp4,{CLASSES[1]}")
+    Path("broken.mp4").write_text("no video")
+    Path("t.csv").write_text(f"video,label\nbroken.mp4,{CLASSES[1]}")
     assert cocon("predict", "t.csv", "--model", "model", "--evaluate", "--output", "x.csv") != 0
     out, err = capfd.readouterr()
     assert "cannot be read" in err

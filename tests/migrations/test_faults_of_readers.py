@@ -196,13 +196,12 @@ def test_which_stored_models_may_answer_differently(release: str, dataset: str, 
     ("options", "is_touched"),
     [([[], False, None], True), ([[], False, None, True], False), ([[], None], False)],
 )
-def test_a_model_of_hands_at_the_wrong_depth(options: list[Any], is_touched: bool, caplog) -> None:
-    layout = {"columns": [["", "pose_0"], ["", "left_hand_0"]]}
+def test_a_model_of_hands_at_the_wrong_depth(options: list[Any], is_touched: bool) -> None:
+    layout = [[["", "pose_0"], ["", "left_hand_0"]], 3]
     model = {
-        "dataset": f"signs{len(options)}",
+        "dataset": "signs",
         "made_with": {"cocon": "0.19.0"},
         "extraction": {"signs.signal": {"layout": layout, "options": options}},
     }
     assert bool(changed_answers(model)) == is_touched
-    upgraded_model(model)
-    assert ("wrong depth" in caplog.text) == is_touched
+    assert upgraded_model(model)["misread"] == ["signs.signal"] * is_touched

@@ -67,7 +67,7 @@ def is_of_project(table: Path, cells: Collection[str], results: Path) -> bool:
 
 
 def _warn_of_doubt(table: Path, owner: str) -> None:
-    message = "%s is passed over, since it may be of %s; if it is of this one, give it to `cocon run --table`"
+    message = "%s is passed over, since it may be of %s; if it is of this one, give it with --table"
     log.warning(message, printable(str(table)), printable(owner))
 
 

@@ -100,6 +100,9 @@ class ModelConfig(Section):
     table: dict[str, Any] = Field(
         {}, description="`columns` and `unmarked` of the training, if they were set"
     )
+    misread: tuple[str, ...] = Field(
+        (), description="views whose training files were read in another way than new ones would be"
+    )
     estimator: dict[str, Any] = Field(
         {}, description="of `fit`: the classes with their types, its parameters"
     )

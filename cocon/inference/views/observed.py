@@ -1,5 +1,6 @@
 """The features of a new recording's tracks or sensor."""
 
+import json
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple, Self
@@ -7,6 +8,7 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from cocon.inference.views.reference import Reference
+from cocon.migrations.signals import has_unjoined_hands
 from cocon.registry.views import shards_of
 from cocon.signals.clock import SignalFile
 from cocon.signals.measures import Measures
@@ -24,10 +26,14 @@ _SELDOM = 0.02
 
 
 class ObservedModel(NamedTuple):
-    """How a model measures one tracker or sensor, and its encoders by view."""
+    """How a model measures one tracker or sensor, and its encoders by view.
+
+    With ``is_misread``, the files of its training were read in another way than new ones would be.
+    """
 
     measures: Measures
     encoders: Mapping[str, Layers]
+    is_misread: bool = False
 
     def arrays(self) -> dict[str, np.ndarray]:
         """Return the model as named arrays, which :meth:`from_arrays` reads."""
@@ -42,7 +48,8 @@ class ObservedModel(NamedTuple):
         encoders: dict[str, list[np.ndarray]] = {}
         for name in sorted(arrays.keys() - {"measures"}):
             encoders.setdefault(name.partition("/")[0], []).append(arrays[name])
-        return cls(Measures.model_validate_json(str(arrays["measures"])), encoders)
+        stored = str(arrays["measures"])
+        return cls(Measures.model_validate_json(stored), encoders, has_unjoined_hands(json.loads(stored)))
 
 
 class MeasuredSignal:
@@ -99,7 +106,7 @@ class MeasuredRecording:
         components = {}
         for view, projection in projections.items():
             if (name := shards_of(view)) in self._parts:
-                measures, encoders = self._models[name]
+                measures, encoders, _ = self._models[name]
                 steps_T = np.rint(times_T / measures.step).astype(int)
                 components[view] = projection(
                     features_of_view(view, measures, self._parts[name], steps_T, encoders.get(view, ()))
@@ -110,7 +117,7 @@ class MeasuredRecording:
 
     def warnings(self, consequences: Mapping[str, str]) -> Iterator[str]:
         """Yield reasons to doubt the timeline. ``consequences`` has that of :func:`about_absence` by view."""
-        for name, (measures, _) in self._models.items():
+        for name, (measures, *_) in self._models.items():
             absent_T = np.isnan(self._parts[name].static[:, 0]) if name in self._parts else None
             yield from about_absence(name, absent_T, measures.step, consequences.get(name, ""))
             if name in self._files:

@@ -172,6 +172,7 @@ def test_rows_of_labels_beside_numbers_that_are_no_times() -> None:
 
 
 def evaluated(several: bool, **columns: Any) -> list[str | None]:
+    Path("a.mp4").touch()
     reader = ModelReader(Columns().changed_by(columns), several, ["talk", "walk"])
     return reader.of_videos(listed_videos(TABLE, labels=reader))
 
@@ -194,7 +195,7 @@ def test_the_column_of_an_evaluation(several: bool, caplog: pytest.LogCaptureFix
 def test_empty_and_unclear_cells_of_an_evaluation(caplog: pytest.LogCaptureFixture) -> None:
     TABLE.write_text("video,walk,talk\na.mp4,1,1\nb.mp4,,\nc.mp4,1,?")
     assert evaluated(True) == ["talk;walk", None, None]
-    unclear, empty, _ = caplog.messages
+    unclear, empty = caplog.messages
     assert unclear == "labels.csv, line 4: the class 'talk' has '?', which leaves out 1 video; write 0 or 1"
     assert evaluated(True, **options_in(empty)) == ["talk;walk", NONE, None]
     TABLE.write_text(TABLE.read_text().replace("?", "0"))

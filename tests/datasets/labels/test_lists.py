@@ -33,6 +33,7 @@ def test_each_line_is_a_video_and_its_label(tmp_path, text, labels):
 
 def test_a_prediction_reads_such_a_list(tmp_path):
     (tmp_path / "val.txt").write_text("a.mp4 3\n")
+    (tmp_path / "a.mp4").touch()
     assert [(video.id, video.label) for video in videos_from([tmp_path / "val.txt"])] == [("a.mp4", "3")]
 
 

@@ -19,6 +19,7 @@ from cocon.datasets.labels.sets import NONE, labels_in
 from cocon.datasets.labels.values import label_sets_per_video
 from cocon.datasets.manifest import Facts, Video
 from cocon.datasets.registry import list_videos
+from cocon.errors import DatasetError
 from tests.datasets.labels.forms import MATRICES, PRINTED, TABLES, VALUES, Labels, random_labels
 from tests.datasets.labels.projects import fitted_on, new_project
 
@@ -131,7 +132,10 @@ def test_equal_files_of_a_table_are_scored_once_with_both_labels() -> None:
 
 def test_the_videos_of_a_table_are_found_in_the_only_folder_beside_it_that_has_them() -> None:
     Path("labels.csv").write_text("video,label\na.mp4,walk")
-    for folder, expected in (("videos", "videos/a.mp4"), ("others", "a.mp4")):
-        Path(folder).mkdir()
-        Path(folder, "a.mp4").touch()
-        assert [video.path for video in listed_videos("labels.csv")] == [Path(expected)]
+    Path("videos").mkdir()
+    Path("videos/a.mp4").touch()
+    assert [video.path for video in listed_videos("labels.csv")] == [Path("videos/a.mp4")]
+    Path("others").mkdir()
+    Path("others/a.mp4").touch()
+    with pytest.raises(DatasetError, match=r"no file of labels\.csv exists"):
+        listed_videos("labels.csv")

@@ -1,4 +1,4 @@
-"""A command that lacks a file of settings stops if, and only if, it would replace costly results for that."""
+"""A command that lacks earlier settings stops if, and only if, it would replace costly results for that."""
 
 import re
 import shlex
@@ -67,6 +67,33 @@ def test_it_stops_and_both_ways_of_its_hint_go_on(project: Workflow, file: str, 
     assert "pretrain_stage2" not in project.plan(TARGET, *keep)
     assert replace == ["--forcerun", to_force]
     assert STOP not in project.run("-n", *given(file), *replace)
+
+
+@pytest.mark.parametrize(
+    ("changes", "named"),
+    [
+        ("seed=1", "--config seed"),
+        ("datasets={mine: {frame_rate: 5}}", "--rate"),
+        ("recipes={r: {pretraining: {stage2: {epochs: 3}}}}", "--config recipes.r.pretraining.stage2.epochs"),
+    ],
+)
+def test_a_forgotten_config_stops_too(project: Workflow, changes: str, named: str):
+    project.run(*given(), "--touch", "--config", changes)
+    output = project.fail(*given(), "--config", "jobs={extract: {trial: false}}")
+    assert f"{STOP} {named} of an earlier run" in output
+    keep, replace = map(shlex.split, re.findall("`(--.*?)`", output))
+    assert "jobs=" in " ".join(keep), "Snakemake takes only one --config"
+    assert "Nothing to be done" in project.run(*given(), *keep)
+    assert STOP not in project.run("-n", *given(), *replace)
+
+
+def test_a_key_of_config_may_get_another_value_or_move_into_a_file(project: Workflow):
+    project.run(*given(), "--touch", "--config", "seed=1")
+    assert STOP not in project.run("-n", *given(), "--config", "seed=2")
+    project.configure(with_keys(DOCUMENT, {"seed": 1}))
+    assert "Nothing to be done" in project.run(*given())
+    project.configure(with_keys(DOCUMENT, {"seed": 2}))
+    assert STOP not in project.run("-n", *given())
 
 
 def test_forcing_a_training_does_not_give_up_the_extraction_before_it(project: Workflow):
