@@ -48,7 +48,7 @@ def test_a_class_of_one_group_is_learned_and_named(
     names = [f"{label}/p{n}/x.mp4" for label in ("walk", "jump") for n in range(4)]
     paths = [tmp_path / "videos" / name for name in (*names, "fall/p3/x.mp4", "fall/p3/y.mp4")]
     for path in paths:
-        put(path, b"x")
+        put(path, str(path))
     given = [Video(str(path), path, path.parts[-3], path.parts[-2], {}) for path in paths]
     rows, said = started(tmp_path / "videos" if as_folder else given, tmp_path / "work")
     assert "trained on but not tested, since no video can be held out: fall" in said
@@ -89,7 +89,7 @@ def test_folders_of_sensor_files_get_a_table_that_follows_them(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     for number in range(8):
-        rows = (f"{row / 10},{(row * number) % 7}" for row in range(30))
+        rows = (f"{row / 10},{(row * number) % 11}" for row in range(30))
         put(Path("imu", "ab"[number % 2], f"take{number}.csv"), "\n".join(["time,acc_x", *rows]))
     start_project(load_config(CONFIG), "imu", Path("imu"), Path("imu.yaml"), print)
     Path("imu/a/take6.csv").rename("imu/b/take0.csv")
