@@ -167,3 +167,5 @@ def test_on_the_command_line(tmp_path: Path, capsys: pytest.CaptureFixture[str])
     assert capsys.readouterr().out.startswith(said)
     assert read_json(output).items() >= (head | {"nearest": 5}).items()
     assert read_json(output)["views"]["rgb"]["same"] == pytest.approx(1, abs=1e-4)
+    assert run("neighbours", *given, "--leave-out", '{"1": "2-3"}') == 0
+    assert read_json(output)["views"]["rgb"]["n"] == 3 * 7 - 2

@@ -10,7 +10,7 @@ from cocon.config.schema import Dataset
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TEST, TRAIN, Video
+from cocon.datasets.manifest import Video
 from cocon.datasets.own.observed import home_of
 from cocon.datasets.partners.cameras import second_clip, video_files
 from cocon.datasets.partners.offsets import Offsets
@@ -74,7 +74,6 @@ def doubts_about_pairing(name: str, settings: Dataset, listing: Listing) -> Iter
             "their rate, and that they begin and end with the clips"
         )
     yield from _doubts_about_content(name, settings, listing)
-    yield from _doubts_about_sharing(name, listing)
     yield from _doubts_without_clock(name, listing)
     for column in Offsets(home_of(settings)).unread_columns(settings.observed):
         yield f"the layout's column '{column}' is not read; that of {name} is called {name}_offset"
@@ -97,23 +96,6 @@ def _doubts_about_content(name: str, settings: Dataset, listing: Listing) -> Ite
         yield (
             f"the view {name} has the tables in {view.files}, and not the videos there; if these are meant, "
             f"write `content: videos` under observed.{name} in the settings"
-        )
-
-
-def _doubts_about_sharing(name: str, listing: Listing) -> Iterator[str]:
-    files = files_by_video(name, listing)
-    uses = {
-        (files[video.id], video.span, split, role)
-        for video in listing.videos
-        if video.id in files
-        for split, role in video.splits.items()
-    }
-    if shared := {
-        file for file, span, split, role in uses if role == TEST and (file, span, split, TRAIN) in uses
-    }:
-        yield (
-            f"training and test clips share {counted(len(shared), 'file')} of the view {name}, such as "
-            f"{min(shared)}, which inflates the accuracy; give the cameras of one take the same split"
         )
 
 

@@ -12,8 +12,9 @@ from cocon.config import PROGRAM
 from cocon.config.load import load_config
 from cocon.datasets.frame_folders import review_numbering
 from cocon.datasets.given_views import GivenViews
-from cocon.datasets.partners.review import doubts_about_pairing, files_by_video
+from cocon.datasets.partners.review import files_by_video
 from cocon.datasets.registry import listing_of
+from cocon.datasets.seen import Relatives
 from cocon.shards import ShardSet
 from cocon.video import Footage, Span, decode, frame_times, numbered_pictures, open_video
 from cocon.video.reading import Reading
@@ -71,12 +72,16 @@ def test_infrared_beside_colour_and_depth_is_no_clip() -> None:
 @pytest.mark.parametrize("empty", ["", "time,light\n"])
 def test_mmact_has_shared_and_empty_sensor_files(empty: str) -> None:
     record("cam1/a.mp4 cam2/a.mp4 cam1/b.mp4", "a.csv")
+    for number, video in enumerate(Path("clips").rglob("*.mp4")):  # they must not be copies
+        video.write_bytes(video.read_bytes() + bytes(8 * number))
     Path("imu/b.csv").write_text(empty)
     Path("t.csv").write_text("video,label,split\ncam1/a.mp4,a,train\ncam2/a.mp4,a,test\ncam1/b.mp4,b,train")
     settings = dataset(table="t.csv", observed=IMU)
     listing = listing_of(settings)
     assert files_by_video("imu", listing) == dict.fromkeys(["cam1/a", "cam2/a"], Path("imu/a.csv"))
-    assert "training and test clips share 1 file" in next(doubts_about_pairing("imu", settings, listing))
+    first, other, tested = listing.videos
+    relatives = Relatives(settings, listing.videos)
+    assert (relatives.among([tested], [first]), relatives.among([tested], [other])) == ([tested], [])
 
 
 @pytest.mark.parametrize(
