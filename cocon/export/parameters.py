@@ -1,6 +1,7 @@
 """Derives from the parameters of training shards the settings that extract new videos in the same way."""
 
 import json
+import logging
 from collections.abc import Mapping
 from typing import Any
 
@@ -14,12 +15,14 @@ from cocon.files.checked import in_short
 from cocon.registry.views import view_named
 from cocon.versions import extraction_version
 
+log = logging.getLogger(__name__)
+
 
 def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
     """Return the extraction settings, as JSON, that reproduce shards with these ``parameters``.
 
     Raises:
-        CheckpointError: the parameters have a setting or a backend version that this program lacks.
+        CheckpointError: the parameters have a setting or a later backend version that this program lacks.
     """
     is_pretrained = view_named(view).is_pretrained
     section = TrainedSettings if is_pretrained else section_of_view(view)
@@ -53,9 +56,12 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
             "use the version of cocon that it was extracted with, or a later one",
         )
     if trained_with < version:
-        raise CheckpointError(
-            f"{view} was extracted with version {trained_with} of {backend or view}, "
-            f"whose results differ from those of this version {version}",
-            "in its project, `cocon run FOLDER --forcerun extract` extracts and trains again",
+        log.warning(
+            "the encoder was trained on %s of version %d of %s; new videos are extracted with version %d, "
+            "which corrects it. Train and export the encoder again to use the same version for both",
+            view,
+            trained_with,
+            backend or view,
+            version,
         )
     return json.dumps(settings.in_use())

@@ -10,10 +10,12 @@ from cocon.export.parameters import settings_of
 POSE = {"backend": "torchvision", "short_side": 60}
 
 
-def test_an_encoder_gets_no_input_from_another_version_of_its_backend() -> None:
-    assert json.loads(settings_of("pose", {**POSE, "version": 2}))["short_side"] == 60
-    with pytest.raises(CheckpointError, match="version 1 of torchvision, whose results differ"):
-        settings_of("pose", POSE)
+def test_an_encoder_of_a_corrected_backend_embeds_with_a_warning(caplog: pytest.LogCaptureFixture) -> None:
+    assert json.loads(settings_of("pose", POSE))["short_side"] == 60
+    assert "trained on pose of version 1 of torchvision" in caplog.text
+    caplog.clear()
+    settings_of("pose", {**POSE, "version": 2})
+    assert not caplog.records
 
 
 def test_a_backend_of_a_later_release_is_refused() -> None:
