@@ -198,7 +198,7 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
 
 def add_left_out(parser: argparse.ArgumentParser) -> None:
     """Declare the argument that :func:`gate_of` reads."""
-    about = 'by split, the rows of --manifest that the training has seen, as {"1": "1-12,15"}'
+    about = 'by split, the rows of the manifest that the training has seen, as {"1": "1-12,15"}'
     parser.add_argument("--leave-out", type=parse_object, default={}, metavar="JSON", help=about)
 
 

@@ -4,17 +4,18 @@ Up to 0.19.0 it only named the release with which the data set began. The result
 such file, and are recognised by their table of videos.
 """
 
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import yaml
 
-from cocon.config import merged, nested
-from cocon.config.keys_read import Document
+from cocon.config import flat, merged, nested
+from cocon.config.keys_read import Document, defaults_of
 from cocon.config.schema import Config, FolderDataset, Hmdb51Dataset
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.errors import ConfigError
-from cocon.files import write_text
+from cocon.files import read_json, write_text
 from cocon.migrations import former_defaults
 from cocon.migrations.correction import number
 from cocon.migrations.settings import without_retired
@@ -101,6 +102,8 @@ def _of_release(release: str, config: Config, dataset: str) -> Document:
         linked = [other for name, other in config.datasets.items() if _reads(config, name, dataset)]
         names = [name for name in names if any(other.recipe == name for other in (section, *linked))]
     recipes = {name: former_defaults.recipe_of(release, name, config.default_recipes[name]) for name in names}
+    if section and number(release) <= (0, 9, 0) and _was_read_alone(config, dataset, recipes):
+        recipes[section.recipe] = {}
     dataset_keys = {}
     if isinstance(section, FolderDataset) and section.untrimmed:
         if section.in_place_of_videos and number(release) <= (0, 10, 0):  # the step did not follow the labels
@@ -137,6 +140,23 @@ def _keeps_pose_network(config: Config, dataset: str) -> bool:
 def _has_poses(folder: Path) -> bool:
     # Shards in a bucket leave only their records here.
     return (folder / "shards/pose").exists() or (folder / "made/shards/pose").exists()
+
+
+def _was_read_alone(config: Config, dataset: str, recipes: Document) -> bool:
+    """Return whether the shards of a data set were made without our recipe of the same name as its own.
+
+    Up to 0.9.0, ``snakemake --configfile`` outside a clone took a file with recipes for all settings.
+    """
+    name = config.datasets[dataset].recipe
+    users_keys = config.users_values(name).keys()
+    ours = {key: value for key, value in flat(recipes.get(name, {})).items() if key not in users_keys}
+    recorded: Document = {}
+    for record in (config.results / dataset).glob("made/shards/*/00000.h5.json"):
+        with suppress(OSError, ValueError):
+            recorded |= flat(read_json(record).get("with", {}))
+    usual = defaults_of()
+    telling = [key for key in ours.keys() & recorded.keys() if ours[key] != usual.get(key)]
+    return bool(telling) and all(recorded[key] == usual.get(key) for key in telling)
 
 
 def _reads(config: Config, reader: str, dataset: str) -> bool:

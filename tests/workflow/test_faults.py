@@ -25,7 +25,7 @@ RECIPES = {
         ({"recipe": "low"}, "128 px do not fit"),
         ({"recipe": "odd"}, "do not fill a batch of 5"),
         ({"shards_of": "mine", "published_models": ["xclip"]}, "lacks the model"),
-        ({}, "does not name a release"),
+        ({}, "defaults.yaml is damaged"),
     ],
 )
 def test_a_fault_is_kept_for_what_needs_the_data_set(tmp_path: Path, keys: Any, fault: str) -> None:

@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 
 from cocon.config import keys_read
-from cocon.config.ignored import moved_keys
-from cocon.config.keys_read import defaults_of, running_settings, shown_in_report
+from cocon.config.keys_read import defaults_of, shown_in_report
 from cocon.config.schema import Config, Recipe, RgbExtraction
 from cocon.datasets.identity import table_of
 from cocon.datasets.manifest import TEST, TRAIN, Video
@@ -295,25 +294,6 @@ def test_labels_to_choose_by_are_looked_for_before_anything_runs(folder: Path) -
         check_pretraining(Project(settings), "mine", "", "stage1")
     write_table(folder, ["a,x,train,a", "b,y,train,b", "c,x,train,c", "d,y,train,d"], "label,split,group")
     check_pretraining(Project(settings), "mine", "", "stage1")
-
-
-def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was() -> None:
-    old = {"pretraining": {"workers": 3, "loggers": ["wandb"]}, "extraction": {"max_failed_fraction": 0.5}}
-    old["evaluation"] = {"finetune": {"workers": 1}, "own": {"mine": {"like": "linear_sgd", "workers": 2}}}
-    document = config_with(old, jobs={"pretrain_stage1": {"workers": 5}})
-    section = document.recipes["r"].pretraining
-    assert running_settings(document.jobs.pretrain_stage1, section) == {"workers": 5, "loggers": ["wandb"]}
-    assert running_settings(document.jobs.pretrain_stage2, section) == {"workers": 3, "loggers": ["wandb"]}
-    assert document.max_failed_fraction("mine") == 0.5
-    assert config_with(jobs={"extract": {"max_failed_fraction": 0.1}}).max_failed_fraction("mine") == 0.1
-    assert list(moved_keys(document)) == [
-        "recipes.r.extraction.max_failed_fraction is now jobs.extract.max_failed_fraction",
-        "recipes.r.pretraining.loggers is now under jobs.pretrain_stage1 and jobs.pretrain_stage2",
-        "recipes.r.pretraining.workers is now under jobs.pretrain_stage1 and jobs.pretrain_stage2",
-        "recipes.r.evaluation.finetune.workers is now under jobs.finetune",
-        "recipes.r.evaluation.mine.workers is now under jobs.finetune",
-    ]
-    assert list(moved_keys(config_with())) == []
 
 
 def test_a_job_that_is_given_in_part_keeps_the_rest_of_its_defaults() -> None:
