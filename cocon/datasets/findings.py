@@ -95,6 +95,8 @@ def check_videos(
         findings += _divided_recordings(duplicates)
     if settings.kind == "folder" and settings.form == CLIPS:
         findings += _divided_groups(settings, [video for video in videos if video.label])
+        if (settings.folds or settings.auto_split) and not why_no_accuracy(settings, videos):
+            findings += _classes_without_test(settings, videos)
     for finding in findings:
         log.warning(f"dataset '{name}': {finding.sentence}")
     fileless = without_file([video for video in videos if not video.there])  # the listing saw the others
@@ -270,10 +272,13 @@ def _label_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     else:
         if reason := why_no_accuracy(settings, videos):
             yield Finding(reason, serious=False)
-        elif not settings.is_multi_label and (untested := untested_classes(videos)):
-            yield Finding(
-                f"trained on but not tested, for lack of test videos: {named(untested)}", serious=False
-            )
+        else:
+            yield from _classes_without_test(settings, videos)
+
+
+def _classes_without_test(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+    if not settings.is_multi_label and (untested := untested_classes(videos)):
+        yield Finding(f"trained on but not tested, for lack of test videos: {named(untested)}", serious=False)
 
 
 def _labels_of(settings: Any, videos: Sequence[Video]) -> list[str]:

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from cocon.config.schema import FolderDataset
+from cocon.datasets.findings import check_videos
 from cocon.datasets.grouping import connected, families
 from cocon.datasets.known.comparison import Comparison
 from cocon.datasets.known.ledger import Ledger, write_ledger
@@ -22,7 +23,6 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder_table import table_from_folder
 from cocon.datasets.own.followed_table import TableUpdate, start_following
 from cocon.datasets.registry import list_videos, listing_of
-from cocon.datasets.split_checks import untested_classes
 from cocon.datasets.video_table import read_videos
 from cocon.workflow.setup.new_table import generate_table, table_of_given
 
@@ -144,7 +144,7 @@ def test_a_class_whose_clips_are_copies_of_one_file_goes_untested_and_is_named()
     assert "since no video can be held out: sit" in table.describe(Path("videos.csv"))
 
 
-def test_folds_leave_the_class_of_a_single_group_untested() -> None:
+def test_folds_leave_the_class_of_a_single_group_untested(caplog: pytest.LogCaptureFixture) -> None:
     table = (
         "video,label,group\n" + rows(6, lambda number: f",s{number // 2}") + "a.mp4,fall,s1\nb.mp4,odd,s9\n"
     )
@@ -154,7 +154,9 @@ def test_folds_leave_the_class_of_a_single_group_untested() -> None:
         "train//train",
         "train/train/train",
     ]
-    assert untested_classes(list(videos.values())) == ["fall", "odd"]
+    settings = dataset(table="labels.csv", folds="leave_one_group_out")
+    check_videos("mine", settings, list(videos.values()), 0)
+    assert "trained on but not tested, for lack of test videos: fall, odd" in caplog.text.replace(" and", ",")
 
 
 @dataclass
