@@ -44,6 +44,7 @@ OTHERS = {
     "psutil",
     "pydantic_core",
     "snakemake_interface_common",
+    "snakemake_interface_executor_plugins",
     "snakemake_interface_logger_plugins",
     "snakemake_interface_storage_plugins",
     "triton",
@@ -239,7 +240,7 @@ def test_a_gpu_is_used_by_those_who_can_do_without_where_torch_is(monkeypatch: p
 
 def test_nothing_is_installed_from_the_index_by_the_name_of_this_project(repository: Path) -> None:
     """Nobody has that name there, so anybody could take it."""
-    wrong = re.compile(r"pip install[^\n`]* '?cocon\b")
+    wrong = re.compile(r"pip install(?! --no-index)[^\n`]* '?cocon\b")
     folders = ("benchmarks", "cocon", "docs", "profiles", "tests", "view_extractors", "workflow")
     files = [
         *repository.glob("*"),
