@@ -71,7 +71,8 @@ def all_seen(amount: str) -> AllSeenError:
     """Return the error for a model that has learned from the whole ``amount``, such as "3 videos"."""
     return AllSeenError(
         f"there is no accuracy, since the model was trained on all of this footage ({amount})",
-        "score it on footage that was not in its project; the report has the accuracy of that project",
+        "score it on footage that it was neither trained on nor adapted to; the report has the accuracy of "
+        "its project",
     )
 
 

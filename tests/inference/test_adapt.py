@@ -101,6 +101,18 @@ def test_a_table_teaches_its_training_rows_and_is_scored_without_its_unused_ones
     assert (metrics["n"], metrics["learned"], metrics["others"]["n"]) == (2, 3, 2)
 
 
+def test_footage_that_was_adapted_to_without_labels_does_not_count(capfd: Capture) -> None:
+    assert adapt("ward") == 0
+    paths = sorted([*Path("new").iterdir(), *Path("ward").iterdir()])
+    rows = [f"{path},{CLASSES[int(path.stem) % 3]}" for path in paths]
+    Path("all.csv").write_text("\n".join(["video,label", *rows]), encoding="utf-8")
+    metrics = load("adapted").evaluate("all.csv")
+    assert (metrics["n"], metrics["learned"]) == (3, 9)
+    Path("ward.csv").write_text("\n".join(["video,label", *rows[3:]]), encoding="utf-8")
+    assert cocon("predict", "ward.csv", "--model", "adapted", "--evaluate") != 0
+    assert "neither trained on nor adapted to" in capfd.readouterr().err
+
+
 def test_one_uncut_video_is_enough_for_timelines() -> None:
     film("day.mov", np.repeat([0, 1, 2, 1, 0, 2], 30))
     film("next.mov", np.repeat([2, 1, 0], 30))

@@ -168,7 +168,9 @@ def _adapt_clips(
         "thresholds": new_thresholds,
     }
     adaptation = adaptation.model_copy(update=noted)
-    write_adapted(model, output, adaptation, files, [video for video in clips.videos if video.label])
+    # At home the classifiers learn only from labels.
+    seen = {video.id: video for video in clips.videos if video.label or adapted.is_new_place}
+    write_adapted(model, output, adaptation, files, list(seen.values()))
 
     before = Counter(classifiers[0].probabilities(clips.features).argmax(1))
     after = Counter(adapted.classifiers[0].probabilities(clips.features).argmax(1))
@@ -206,7 +208,7 @@ def _adapt_recordings(
         "remarks": _usual_remarks(steps.reasons.values()) if is_new_place else (),
     }
     adaptation = adaptation.model_copy(update=noted)
-    write_adapted(model, output, adaptation, files)
+    write_adapted(model, output, adaptation, files, steps.chunks if is_new_place else [])
     return Outcome(adaptation, steps.unreadable, {})
 
 

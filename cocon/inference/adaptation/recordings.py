@@ -35,12 +35,14 @@ class NewSteps:
 
     Attributes:
         features: float32 (N, D) by view.
-        seconds: how long a subject is seen in the chunks that were read.
+        chunks: the chunks that were read.
+        seconds: how long a subject is seen in them.
         reasons: what is wrong with each of these chunks, by id.
         unreadable: why each of the others cannot be read, by id.
     """
 
     features: dict[str, np.ndarray]
+    chunks: list[Video]
     seconds: float
     reasons: dict[str, str]
     unreadable: dict[str, str]
@@ -67,14 +69,14 @@ def read_steps(segmenter: EventSegmenter, videos: Sequence[Video], kept: KeptChu
     samples = []
     reasons = {}
     seconds = 0.0
-    for chunk in chunks:
-        if chunk.id not in unreadable:
-            features, reasons[chunk.id] = kept[chunk]
-            step_count = len(next(iter(features.values())))
-            seconds += step_count * segmenter.classifier.step
-            stride = max(1, math.ceil(step_count * len(chunks) / _MAX_STEPS))
-            samples.append({view: x_ND[::stride].copy() for view, x_ND in features.items()})
-    return NewSteps(concatenated(*samples), seconds, reasons, unreadable)
+    readable = [chunk for chunk in chunks if chunk.id not in unreadable]
+    for chunk in readable:
+        features, reasons[chunk.id] = kept[chunk]
+        step_count = len(next(iter(features.values())))
+        seconds += step_count * segmenter.classifier.step
+        stride = max(1, math.ceil(step_count * len(chunks) / _MAX_STEPS))
+        samples.append({view: x_ND[::stride].copy() for view, x_ND in features.items()})
+    return NewSteps(concatenated(*samples), readable, seconds, reasons, unreadable)
 
 
 def shift_of_place(projection: Projection, x_ND: np.ndarray) -> float:

@@ -51,7 +51,7 @@ def write_adapted(
     output: Path,
     adaptation: Adaptation,
     classifiers: Mapping[str, Mapping[str, np.ndarray]],
-    labelled: Sequence[Video] = (),
+    seen: Sequence[Video],
 ) -> None:
     """Write the folder. That of a bundle is a bundle again.
 
@@ -60,7 +60,7 @@ def write_adapted(
         output: the folder to write or replace.
         adaptation: what it was adapted to.
         classifiers: the arrays of each new classifier, by the name of its file.
-        labelled: the videos whose labels they have learned.
+        seen: the videos or chunks that they have learned from, with labels or without.
     """
     config = model.config
     with replaced_folder(output) as folder:
@@ -76,9 +76,9 @@ def write_adapted(
         for name, arrays in classifiers.items():
             set_aside(name)
             np.savez(folder / name, allow_pickle=False, **arrays)
-        if labelled and LEARNED in config.files:
+        if seen and LEARNED in config.files:
             learned = Learned.model_validate_json(set_aside(LEARNED).read_bytes())
-            write_text(folder / LEARNED, learned.with_videos(labelled).model_dump_json())
+            write_text(folder / LEARNED, learned.with_videos(seen).model_dump_json())
         if not (folder / CARD).exists():  # a model works without it
             write_text(folder / CARD, "")
         card = set_aside(CARD).read_text(encoding="utf-8", errors="replace")

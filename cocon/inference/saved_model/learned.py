@@ -50,7 +50,8 @@ class Learned(BaseModel):
     """The footage that a model has learned from.
 
     Attributes:
-        files: the labelled parts of each file, by its :func:`~cocon.files.sampled_hash.sampled_hash`.
+        files: the parts of each file that were labelled or adapted to, by its
+            :func:`~cocon.files.sampled_hash.sampled_hash`.
         unknown: the number of training videos whose files could not be read, and are not among ``files``.
         pseudo_labelled: the footage that self-training has labelled, if there is any.
         pretrained: the footage that its encoders were pretrained on, if it has any.
@@ -90,9 +91,15 @@ class Learned(BaseModel):
         # The order of the table would reveal the classes.
         return cls(files=dict(sorted(files.items())), unknown=len(unknown))
 
-    def with_videos(self, videos: Iterable[Video]) -> Self:
-        """Return a copy that also has these videos or ranges."""
-        added = self.of([(video.path, video.span) for video in videos], {})
+    def with_videos(self, videos: Sequence[Video]) -> Self:
+        """Return a copy that also has these videos or ranges, and their files of other modalities."""
+        learned = self._with_ranges((video.path, video.span) for video in videos)
+        if partners := [(path, None) for video in videos for path in _partners_of(video)]:
+            learned.partners = (self.partners or Learned())._with_ranges(partners)
+        return learned
+
+    def _with_ranges(self, ranges: Iterable[tuple[Path, Span | None]]) -> Self:
+        added = self.of(ranges, {})
         hashes = sorted({*self.files, *added.files})
         files = {key: [*self.files.get(key, ()), *added.files.get(key, ())] for key in hashes}
         return self.model_copy(update={"files": files, "unknown": self.unknown + added.unknown})
@@ -115,11 +122,7 @@ class Learned(BaseModel):
         """Return whether a track, a sensor or a second camera of a video was learned with another one."""
         if not self.partners:
             return False
-        paths = list(video.second_videos.values())
-        for file in video.signals.values():
-            region = Region(*file.options.region) if file.options.region else None
-            paths.append(Footage((file.path,), region).path)
-        return any(len(self.partners._time_in(path)) for path in paths)
+        return any(len(self.partners._time_in(path)) for path in _partners_of(video))
 
     def other_time(self, annotated: Mapping[Path, Sequence[Event]]) -> dict[Path, list[Event]]:
         """Cut the learned time out of annotated recordings, and leave out those of which nothing remains."""
@@ -143,6 +146,15 @@ class Learned(BaseModel):
             if _show_the_same(part.region, footage.region)
         ]
         return merged(np.array(spans))
+
+
+def _partners_of(video: Video) -> list[Path]:
+    """Return the paths of a video's tracks, sensors and second cameras."""
+    paths = list(video.second_videos.values())
+    for file in video.signals.values():
+        region = Region(*file.options.region) if file.options.region else None
+        paths.append(Footage((file.path,), region).path)
+    return paths
 
 
 def _hash(path: Path) -> str:
