@@ -26,6 +26,17 @@ def is_unchanged(path: Path) -> bool:
     return bool(record) and sha256_of(path) in record
 
 
+def is_unchanged_wherever_written(path: Path) -> bool:
+    """Return whether a file is exactly as we wrote it, even if it has been moved or copied since.
+
+    It may come from a folder above it, from the working folder, or from one directly in the working folder.
+    """
+    records = {folder / RECORD for folder in (*path.absolute().parents, Path.cwd())}
+    records.update(Path.cwd().glob(f"*/{RECORD}"))
+    noted = {word for record in records for word in _record(record)}
+    return bool(noted) and sha256_of(path) in noted
+
+
 def refuse_corrected(path: Path) -> None:
     """Raise OutputError if we wrote a file of this name, and it has been changed."""
     if _is_somebodys(path) and fingerprint(path.name) in _record(path):

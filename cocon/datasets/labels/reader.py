@@ -17,7 +17,7 @@ from cocon.datasets.columns import Row
 from cocon.datasets.manifest import Video
 from cocon.datasets.time_columns import RangeColumns
 from cocon.errors import DatasetError
-from cocon.files.written import is_unchanged
+from cocon.files.written import is_unchanged_wherever_written
 from cocon.text.tables import Table
 
 
@@ -42,7 +42,8 @@ class LabelReader(ABC):
     def refuse_predictions(self, table: Table) -> None:
         """Raise DatasetError if the labels are a model's, in a file that nobody has changed."""
         reads_label = not self.columns.label or "label" in self.columns.label
-        if reads_label and {"label", "score"} <= set(table.titles) and is_unchanged(table.path):
+        has_scores = {"label", "score"} <= set(table.titles)
+        if reads_label and has_scores and is_unchanged_wherever_written(table.path):
             raise DatasetError(
                 f"{table.place} has only predictions, which nobody has corrected",
                 "correct its labels and save it, or give a table of true labels",

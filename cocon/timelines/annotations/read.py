@@ -16,7 +16,7 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.datasets.columns import check_found, known_names, usual_column
 from cocon.errors import DatasetError
-from cocon.files.written import is_unchanged
+from cocon.files.written import is_unchanged_wherever_written
 from cocon.signals.recordings import signal_at
 from cocon.text.json_rows import JSON_HINT
 from cocon.text.messages import log_once
@@ -238,7 +238,7 @@ def _parse_file(path: Path, context: Context, parsed: _ParsedFiles) -> None:
         if export is None:
             parsed.unknown.append(place)
         else:
-            export.predicted |= export.ours and is_unchanged(path)
+            export.predicted |= export.ours and is_unchanged_wherever_written(path)
             parsed.exports.append(export)
 
     suffix = path.suffix.lower()

@@ -161,6 +161,18 @@ def test_predictions_that_nobody_has_corrected_are_not_the_truth(tmp_path, video
     assert {event.recording for event in events_in(path.parent, videos)} == {"b"}
 
 
+@pytest.mark.parametrize("source", [".", "predicted"])
+def test_predictions_are_known_after_they_were_moved(tmp_path, videos, monkeypatch, source):
+    monkeypatch.chdir(tmp_path)
+    results_of(videos / "a.mp4", EVENTS).save(written := tmp_path / source / "a.eaf")
+    (tmp_path / "marks").mkdir()
+    path = written.rename(tmp_path / "marks" / "a.eaf")
+    with pytest.raises(DatasetError, match="only predictions, which nobody has corrected"):
+        events_in(path, videos)
+    path.write_text(path.read_text() + "\n")
+    assert {event.recording for event in events_in(path, videos)} == {"a"}
+
+
 def test_imported_predictions_give_way_to_the_export(tmp_path, videos):
     both = [*results_of(videos / "a.mp4", EVENTS), *results_of(videos / "b.mp4", EVENTS)]
     Results(both, timeline=True).save(path := tmp_path / "marks" / "tasks.json")
