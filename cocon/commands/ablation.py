@@ -24,7 +24,7 @@ from cocon.evaluation.ablation import (
     warnings_of_groups,
     write_ablation,
 )
-from cocon.evaluation.audit import read_audit
+from cocon.evaluation.gate import WITHIN_TRAINING
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
 from cocon.evaluation.training_notes import notes_of_training
 from cocon.files.checked import parse_object
@@ -77,8 +77,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="JSON",
         help="the settings to record in the table",
     )
-    about = "what `cocon audit` wrote: its copies of training videos do not count"
-    parser.add_argument("--audit", type=Path, help=about)
     add_table_files(parser)
 
 
@@ -92,7 +90,7 @@ def run(args: argparse.Namespace) -> None:
         raise ConfigError(f"{option} needs output files", "give --output and --csv")
     videos = read_manifest(args.manifest) if args.manifest else []
     groups = {video.id: video.group for video in videos}
-    gate = gate_of(args, videos).with_clips(read_audit(args.audit).copies if args.audit else {})
+    gate = gate_of(args, videos)
     seen = parse_settings(args.seen, Seen).root
     sizes = _files(args.sizes)
     if args.metrics:
@@ -107,12 +105,10 @@ def run(args: argparse.Namespace) -> None:
             for variant in parse_settings(args.sweep, _Sweep).variants
         ]
         ablation = gather_sweep(variants, sizes, groups, seen, gate)
-    ablation = replace(
-        ablation,
-        warnings=[*warnings_of_groups(ablation.cells), *_warnings(_files(args.logs), args.output.parent)],
-        settings=args.settings,
-        versions=provenance(),
-    )
+    warnings = [*warnings_of_groups(ablation.cells), *_warnings(_files(args.logs), args.output.parent)]
+    if args.within_training:
+        warnings.insert(0, WITHIN_TRAINING)
+    ablation = replace(ablation, warnings=warnings, settings=args.settings, versions=provenance())
     write_ablation(ablation, args.output, args.csv)
     say(format_ablation(ablation))
 

@@ -197,16 +197,20 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
 
 
 def add_left_out(parser: argparse.ArgumentParser) -> None:
-    """Declare the argument that :func:`gate_of` reads."""
+    """Declare the arguments that :func:`gate_of` reads."""
     about = 'by split, the rows of the manifest that the training has seen, as {"1": "1-12,15"}'
     parser.add_argument("--leave-out", type=parse_object, default={}, metavar="JSON", help=about)
+    about = "what `cocon audit` wrote: its copies of training videos do not count"
+    parser.add_argument("--audit", type=Path, help=about)
 
 
-def gate_of(args: argparse.Namespace, manifest: Sequence[Video]) -> Gate:
-    """Return the gate that keeps the test clips of ``--leave-out`` out of a command's figures."""
-    from cocon.evaluation.gate import Gate  # most commands need nothing of what it loads
+def gate_of(args: argparse.Namespace, manifest: Sequence[Video], *, keeps_copies: bool = False) -> Gate:
+    """Return the gate that keeps the clips of ``--leave-out`` and copies of ``--audit`` out of figures."""
+    from cocon.evaluation.audit import read_audit  # most commands need nothing of what these load
+    from cocon.evaluation.gate import Gate
 
-    return Gate.of_rows({split: str(rows) for split, rows in args.leave_out.items()}, manifest)
+    gate = Gate.of_rows({split: str(rows) for split, rows in args.leave_out.items()}, manifest)
+    return gate.with_clips(read_audit(args.audit).copies) if args.audit and not keeps_copies else gate
 
 
 def add_table_files(parser: argparse.ArgumentParser) -> None:
@@ -216,6 +220,7 @@ def add_table_files(parser: argparse.ArgumentParser) -> None:
     add_left_out(parser)
     about = "by split that stays whole, its test videos seen in pretraining and all of them, as {2: [30, 60]}"
     add("--seen", default="{}", help=about)
+    add("--within-training", action="store_true", help="note that the scored recordings were trained on")
     add("--output", type=output_file, help="the .json to write (not with --show)")
     add("--csv", type=output_file, help="the .csv to write (not with --show)")
 

@@ -25,7 +25,7 @@ from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.by_class import ByClass, judge_classes
 from cocon.evaluation.convergence import notes_on_convergence
-from cocon.evaluation.gate import ScoreFile
+from cocon.evaluation.gate import WITHIN_TRAINING, ScoreFile
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.multi_label import LabelScores, MultiLabelResult, write_label_predictions
 from cocon.evaluation.paper import Setting, whole_table
@@ -85,9 +85,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--validation", action="store_true", help="note that the evaluated videos are validation videos"
     )
     parser.add_argument(
-        "--audit", type=Path, help="what `cocon audit` wrote: its copies of training videos do not count"
-    )
-    parser.add_argument(
         "--protocol", default="", help="the saved model's protocol, which gives the main result"
     )
     about = "the metrics are of clips with several labels, which --manifest has"
@@ -121,9 +118,8 @@ def run(args: argparse.Namespace) -> None:
     audit = read_audit(args.audit) if args.audit else Audit({})
     setting = parse_settings(args.setting, Setting) if args.setting else None
     videos = read_manifest(args.manifest) if args.manifest else []
-    gate = gate_of(args, videos)
-    if not setting or setting.kind == "folder":  # an official split stays whole
-        gate = gate.with_clips(audit.copies)
+    is_official = setting is not None and setting.kind != "folder"  # such a split stays whole
+    gate = gate_of(args, videos, keeps_copies=is_official)
     stored = {} if args.multi_label else gate.results(read_results(args.metrics or ()))
     scores = {result.task: gate.scores(path, result.task.split) for path, result in stored.items()}
     results = [
@@ -136,6 +132,8 @@ def run(args: argparse.Namespace) -> None:
     notes += notes_on_convergence({result.task: path for path, result in stored.items()})
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
+    if args.within_training:
+        notes.append(WITHIN_TRAINING)
     if args.validation:
         notes.append(ON_VALIDATION)
     notes += notes_on_copies(videos)

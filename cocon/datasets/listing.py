@@ -88,6 +88,11 @@ class Listing:
         """Return whether there is anything to evaluate or to report."""
         return has_report(settings, self.videos)
 
+    @property
+    def tests_within_training(self) -> bool:
+        """Whether its figures are of footage that is trained on, for lack of any other."""
+        return False
+
     def check_labels(self, settings: Dataset) -> None:
         """Raise a ``CoConError`` unless the labels allow an evaluation."""
         check_labels(settings, self.videos)

@@ -31,8 +31,8 @@ def class_note(result: ByClass, most: int | None = None) -> str:
     sentences = []
     if any(counts.with_training for counts in shown):
         sentences.append(
-            f"{_MARK} Fewer than {FEWEST_TEST_CLIPS} test clips, so the row also counts the training clips, "
-            "each held out in turn. The overall figures do not."
+            f"{_MARK} Fewer than {FEWEST_TEST_CLIPS} test clips, so the row also counts a cross-validation "
+            "within the training clips, which the encoders may have seen. The overall figures do not."
         )
         if not all(counts.with_training for counts in shown):
             sentences.append("The other rows count only test clips.")
@@ -93,7 +93,7 @@ def threshold_table(result: ByClass) -> list[list[str]]:
 
 def threshold_note(result: ByClass) -> str:
     """Return what a reader must know about the :func:`threshold_table`."""
-    clips = "test clips and held-out training clips" if result.with_training else "test clips"
+    clips = "test clips and cross-validated training clips" if result.with_training else "test clips"
     return (
         'With `cocon predict ... --threshold N`, a lower score means "none of the classes". The table '
         f"counts {clips}, which all show known classes. A threshold is no guarantee: an unknown action that "

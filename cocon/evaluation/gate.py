@@ -14,7 +14,7 @@ import numpy as np
 
 from cocon.datasets.labelled_split import Split
 from cocon.datasets.manifest import Video, in_order
-from cocon.errors import ConfigError
+from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.intervals import interval_of
 from cocon.evaluation.metrics import Result, Tradeoff, mean_class_accuracy
 from cocon.evaluation.scores import answers_of_rival, groups_of, hits_in, read_scores
@@ -23,6 +23,8 @@ from cocon.text.words import counted, listed
 
 #: The arrays of a file of scores that have a row for each test clip.
 _BY_CLIP = ("ids", "groups", "labels", "probabilities", "neighbours", "similarity")
+#: Stands beside figures from which nothing can be left out, since nothing would remain.
+WITHIN_TRAINING = "These figures are a check within the training data, and no accuracy on new recordings."
 
 
 class ScoreFile(NamedTuple):
@@ -123,11 +125,15 @@ class Gate:
         return {path: row for path, row in rows.items() if row}
 
     def split(self, split: Split) -> Split:
-        """Return a split with the test clips that count."""
+        """Return a split with the test clips that count, or raise DatasetError if none of them does."""
         left_out = self.left_out.get(split.name, ())
-        return replace(
-            split, test={clip: label for clip, label in split.test.items() if clip not in left_out}
-        )
+        test = {clip: label for clip, label in split.test.items() if clip not in left_out}
+        if split.test and not test:
+            raise DatasetError(
+                f"the training has seen all test clips of split {split.name}, if only as copies",
+                "test on other clips than those of the training",
+            )
+        return replace(split, test=test)
 
     def as_lists(self) -> dict[str, list[str]]:
         """Return the ids in a form that JSON can hold."""

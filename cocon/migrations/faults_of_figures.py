@@ -34,11 +34,13 @@ def _has_seen_splits(result: StoredResult) -> bool:
 
 
 def _counts_copies(result: StoredResult) -> bool:
-    """Return whether a table of a user's clips counts those that the audit has found to be copies."""
-    if _stored_table(result) and result.section.kind == "folder":
-        with suppress(CoConError):
-            return bool(read_audit(result.path.with_name("audit.json")).copies)
-    return False
+    """Return whether a table of a user's clips counts copies, or is an ablation without an audit."""
+    if not (_stored_table(result) and result.section.kind == "folder"):
+        return False
+    with suppress(CoConError):
+        return bool(read_audit(result.path.with_name("audit.json")).copies)
+    is_ablation = result.name.startswith("ablation_")
+    return is_ablation and not keeps_splits_whole(project_of(result.config), result.dataset)
 
 
 def _counts_seen_clips(result: StoredResult) -> bool:

@@ -83,6 +83,7 @@ RULES = {
     "finetune": Rule(RunStage.ACCURACIES, trains=FINETUNING),
     "evaluate_finetuned": Rule(RunStage.ACCURACIES, stands_for="finetune"),
     "ensemble": Rule(RunStage.ACCURACIES),
+    "copies": Rule(RunStage.ACCURACIES),
     "relations": Rule(RunStage.ACCURACIES),
     "neighbours": Rule(RunStage.ACCURACIES),
     "frame_size": Rule(RunStage.ACCURACIES),

@@ -226,6 +226,10 @@ class Paths:
         """Return the file that says how similar the videos of a class are in each view."""
         return f"{self.evaluation(dataset, run, pretraining)}/neighbours_split{split}.json"
 
+    def copies(self, dataset: str = "{dataset}") -> str:
+        """Return the audit of the frames alone, which tells ablations the copies among the test clips."""
+        return f"{self.dataset(dataset)}/evaluation/copies.json"
+
     def frame_size(self, dataset: str = "{dataset}", split: str = "{split}") -> str:
         """Return the file with the baseline that classifies videos by their frame size."""
         return f"{self.dataset(dataset)}/evaluation/frame_size_split{split}.json"

@@ -6,9 +6,10 @@ import pytest
 
 from cocon.config.schema import Relations
 from cocon.datasets.labelled_split import Split
-from cocon.datasets.manifest import write_manifest
+from cocon.datasets.manifest import read_manifest, write_manifest
 from cocon.errors import DatasetError
 from cocon.evaluation import relations
+from cocon.evaluation.audit import Audit, Duplicates, write_audit
 from cocon.evaluation.relations import Likeness, chance_of_sharing, likeness, relate
 from cocon.features.clips.table import Features, write_features
 from cocon.files import read_json
@@ -169,3 +170,12 @@ def test_on_the_command_line(tmp_path: Path, capsys: pytest.CaptureFixture[str])
     assert read_json(output)["views"]["rgb"]["same"] == pytest.approx(1, abs=1e-4)
     assert run("neighbours", *given, "--leave-out", '{"1": "2-3"}') == 0
     assert read_json(output)["views"]["rgb"]["n"] == 3 * 7 - 2
+    audit = output.with_name("copies.json")
+    videos = read_manifest(Path(given[given.index("--manifest") + 1]))
+    tested = [video.id for video in videos if video.splits["1"] == "test"]
+    write_audit(Audit({"1": Duplicates({tested[0]: "original"})}), audit)
+    assert run("neighbours", *given, "--audit", audit) == 0
+    assert read_json(output)["views"]["rgb"]["n"] == 3 * 7 - 1
+    write_audit(Audit({"1": Duplicates(dict.fromkeys(tested, "original"))}), audit)
+    assert run("neighbours", *given, "--audit", audit) == 2
+    assert "has seen all test clips of split 1" in capsys.readouterr().err

@@ -21,6 +21,7 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     RESULTS.mkdir(parents=True)
     for name in NAMES[:2]:
         (RESULTS / name).write_text('{"rows": []}')
+    (RESULTS / "audit.json").write_text('{"duplicates": {}}')
 
 
 def touched() -> list[str]:
@@ -41,6 +42,11 @@ def test_a_test_clip_that_is_a_training_file() -> None:
 def test_a_copy_that_only_the_audit_knows() -> None:
     (RESULTS / "audit.json").write_text(json.dumps({"duplicates": {"1": {"copies": {"b": "a"}}}}))
     assert touched() == NAMES[:2]
+
+
+def test_an_ablation_without_an_audit_has_not_looked_for_copies() -> None:
+    (RESULTS / "audit.json").unlink()
+    assert touched() == ["ablation_loss.json"]
 
 
 def test_a_mean_of_splits_that_were_pretrained_on() -> None:

@@ -346,6 +346,7 @@ def test_ablations(two_videos) -> None:
         "ensemble": 2 * runs,
         "neighbours": runs,  # and no relations, which need more classes
         "frame_size": 1,
+        "copies": 1,
         "compare": 1,
         "ablation_few": 1,
     }

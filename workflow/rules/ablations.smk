@@ -1,10 +1,39 @@
 # What each term of the loss is worth: several pretrainings by one budget, over several seeds and splits.
 
 
+rule copies:
+    input:
+        manifest=input_of(ablations.copies, "manifest"),  # manifest.csv
+        shards=input_of(ablations.copies, "shards"),  # shards/*/*.h5
+        changed=rerun_marker(ablations.copies),
+    output:
+        PATHS.copies(),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/copies.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/copies.tsv"
+    resources:
+        **growing(
+            mem_mb=bind_wildcards(NEEDS.report_mb),
+            runtime=bind_wildcards(NEEDS.classifier_minutes, basic=120),
+        ),
+        disk_mb=DISK_MB,
+    params:
+        options=options_of(ablations.copies),
+        shards=shards_folder,
+        record=record_of(ablations.copies),
+    message:
+        "Looking for copies among the test clips of {wildcards.dataset}"
+    shell:
+        "cocon audit --manifest {input.manifest:q} --shards {params.shards:q} {params.options:q}"
+        " --output {output:q} > {log:q} 2>&1 && {params.record}"
+
+
 rule relations:
     input:
         manifest=input_of(ablations.relations, "manifest"),  # manifest.csv
         views=input_of(ablations.relations, "views"),  # features/{pretraining}/*.h5
+        copies=input_of(ablations.relations, "copies"),  # evaluation/copies.json
         changed=rerun_marker(ablations.relations),
     output:
         f"{RUN}evaluation/{{pretraining}}/relations_split{{split}}.json",
@@ -31,6 +60,7 @@ rule neighbours:
     input:
         manifest=input_of(ablations.neighbours, "manifest"),  # manifest.csv
         views=input_of(ablations.neighbours, "views"),  # features/{pretraining}/*.h5
+        copies=input_of(ablations.neighbours, "copies"),  # evaluation/copies.json
         changed=rerun_marker(ablations.neighbours),
     output:
         f"{RUN}evaluation/{{pretraining}}/neighbours_split{{split}}.json",
@@ -57,6 +87,7 @@ rule frame_size:
     input:
         manifest=input_of(ablations.frame_size, "manifest"),  # manifest.csv
         shards=input_of(ablations.frame_size, "shards"),  # shards/*/*.h5
+        copies=input_of(ablations.frame_size, "copies"),  # evaluation/copies.json
         changed=rerun_marker(ablations.frame_size),
     output:
         PATHS.frame_size(),
@@ -86,7 +117,7 @@ rule compare:
         relations=input_of(ablations.compare, "relations"),  # evaluation/*/relations_*.json
         neighbours=input_of(ablations.compare, "neighbours"),  # evaluation/*/neighbours_*.json
         sizes=input_of(ablations.compare, "sizes"),  # evaluation/frame_size_*.json
-        audit=input_of(ablations.compare, "audit"),  # audit.json, if it has found copies
+        copies=input_of(ablations.compare, "copies"),  # evaluation/copies.json
         changed=rerun_marker(ablations.compare),
     output:
         json=f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.json",

@@ -36,6 +36,7 @@ from cocon.timelines.evaluation.summary import (
     caveat,
     class_tables,
     held_out_in_words,
+    no_accuracy,
     overview,
 )
 from cocon.timelines.motifs.result import NO_ACCURACY, Motifs
@@ -218,9 +219,9 @@ def _timelines(evaluation: Evaluation) -> str:
         for name, classifier in classifiers.items()
         if classifier
     ]
+    about = f"{no_accuracy(evaluation)} {held_out_in_words(evaluation)}. {caveat(evaluation)}".strip()
     return (
-        f"## Timelines of held-out time\n\n{held_out_in_words(evaluation)}. {caveat(evaluation)}".rstrip()
-        + "\n\n"
+        f"## Timelines of held-out time\n\n{about}\n\n"
         + "".join(
             f"{_table(rows)}\n\n"
             for rows in (overview(evaluation), *class_tables(evaluation.delivered.figures))

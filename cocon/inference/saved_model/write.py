@@ -60,6 +60,7 @@ from cocon.shards.borders import cuts_by_camera
 from cocon.shards.ranges import range_of
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.evaluation.result import Evaluation, read_evaluation
+from cocon.timelines.evaluation.summary import is_within_training
 from cocon.timelines.motifs.result import Motifs, read_motifs
 from cocon.timelines.prediction.subject import subject_of
 from cocon.timelines.recordings.events import read_events
@@ -230,7 +231,7 @@ def write_model(
             pseudo_labelled_videos=len(in_all(tables, examples.unlabelled)),
             accuracy=accuracy,
             finetuned=tuned,
-            timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
+            timelines=_figures_of(timelines) if timelines else {},
             subject=subject_of(ingredients.stored, ingredients.clip) if step_result else None,
             observed={name: settings.config_of(name) for name in settings.observed},
             table=settings.table,
@@ -296,6 +297,12 @@ def _examples(
     if timelines and examples.classes != timelines.classes:  # a classifier of clips would lack some
         return Examples([], _with_each_camera(examples.gallery, videos, ingredients))
     return examples
+
+
+def _figures_of(timelines: Evaluation) -> dict[str, Any]:
+    """Return the metrics of a model's timelines, and whether its training has seen their recordings."""
+    figures = timelines.delivered.figures.model_dump(mode="json")
+    return figures | {"within_training": is_within_training(timelines)}
 
 
 def _learned(

@@ -16,6 +16,21 @@ from cocon.timelines.evaluation.result import Agreement, Evaluation, Source
 _SECOND = "second observer"
 
 
+def is_within_training(evaluation: Evaluation) -> bool:
+    """Return whether the metrics are of recordings that the training has seen, if only without labels."""
+    return evaluation.held_out != "test" or bool(evaluation.shared_recordings)
+
+
+def no_accuracy(evaluation: Evaluation) -> str:
+    """Return what stands in the place of a headline if the metrics are of no new recordings; else ""."""
+    if not is_within_training(evaluation):
+        return ""
+    return (
+        "The accuracy on new recordings has not been measured: the figures below are a check within the "
+        "training data. To measure it, give all rows of some recordings the split 'test'."
+    )
+
+
 def held_out_in_words(evaluation: Evaluation) -> str:
     """Return a phrase that says on which time the metrics were measured."""
     figures = evaluation.delivered.figures
@@ -25,13 +40,15 @@ def held_out_in_words(evaluation: Evaluation) -> str:
         kind = "excerpts" if evaluation.held_out == "test" else "training excerpts"
         recordings = f"{kind} of {recordings}"
     if evaluation.held_out == "test":
-        return f"{amount} of {recordings} that the table keeps for the test"
+        within = ", within the training data" if is_within_training(evaluation) else ""
+        return f"{amount} of {recordings} that the table keeps for the test{within}"
     folds = (
         "stretches with gaps between them"
         if evaluation.held_out == "stretches"
         else f"whole {evaluation.held_out}"
     )
-    return f"{amount} of {recordings}, cross-validated on {evaluation.folds} folds of {folds}"
+    method = f"cross-validated on {evaluation.folds} folds of {folds}"
+    return f"{amount} of {recordings}, {method}, within the training data"
 
 
 def caveat(evaluation: Evaluation) -> str:
@@ -52,10 +69,7 @@ def caveat(evaluation: Evaluation) -> str:
         )
     elif evaluation.held_out != "test" and not has_only_pretrained:
         fast = ", and the views of --fast were chosen on these folds" if evaluation.fast else ""
-        reasons.append(
-            f"The encoders were pretrained on these recordings without their labels{fast}. A recording whose "
-            "rows all have the split 'test' is kept out."
-        )
+        reasons.append(f"The encoders were pretrained on these recordings without their labels{fast}.")
     if evaluation.from_motifs:
         reasons.append(
             "These metrics do not measure accuracy: the table's events are the model's own motifs, so they "
@@ -268,6 +282,8 @@ def format_evaluation(evaluation: Evaluation) -> str:
         for failure in evaluation.failures
     ]
     text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{views}\n{notes}".rstrip()
+    if sentence := no_accuracy(evaluation):
+        text = f"{textwrap.fill(sentence, 100)}\n\n{text}"
     if evaluation.agreement:
         text += f"\n\n{format_agreement(evaluation.agreement, evaluation.delivered.figures)}"
     return "\n".join([text, "", "Why some classes are not found well:", *failures]) if failures else text

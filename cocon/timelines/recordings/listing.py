@@ -110,6 +110,13 @@ class Untrimmed(Listing):
         """Whether there is an event to learn from."""
         return any(event.label != NONE and event.split == TRAIN for event in self.events)
 
+    @property
+    def tests_within_training(self) -> bool:
+        """Whether no event is kept for the test, or a recording has rows of both the test and the training."""
+        tested = [event for event in self.events if event.split == TEST]
+        trained = {event.recording for event in self.events if event.split != TEST}
+        return all(event.label == NONE for event in tested) or any(row.recording in trained for row in tested)
+
     def motifs_to_find(self, settings: Dataset) -> int:
         """Return the number of motifs that the recordings get; 0 as soon as there are events."""
         assert isinstance(settings, FolderDataset)

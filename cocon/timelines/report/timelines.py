@@ -47,6 +47,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         films.append((mistake, video, pictures))
     return {
         "evaluation": evaluation,
+        "no_accuracy": summary.no_accuracy(evaluation),
         "held_out": summary.held_out_in_words(evaluation),
         "caveat": summary.caveat(evaluation),
         "overview": summary.overview(evaluation),

@@ -6,17 +6,14 @@ Commands get files as patterns, see :mod:`cocon.text.brace_paths`: the length of
 import json
 import os
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from itertools import product
-from pathlib import Path
 
 from cocon.config import merged
 from cocon.config.keys_read import Document, values_of
 from cocon.config.schema import Config
 from cocon.config.sweeps import grid, variant_label, variant_name
 from cocon.datasets.manifest import TEST
-from cocon.errors import ConfigError, DatasetError
-from cocon.evaluation.audit import read_audit
+from cocon.errors import ConfigError
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.views import ENSEMBLE
 from cocon.text.brace_paths import expanded, one_of, packed
@@ -32,12 +29,28 @@ from cocon.workflow.stages.evaluated import (
     model_views_setting,
     with_starts,
 )
-from cocon.workflow.stages.seen import check_some_unseen, left_out_of_split, seen_options
+from cocon.workflow.stages.seen import check_some_unseen, keeps_splits_whole, left_out_of_split, seen_options
+from cocon.workflow.stages.tables import view_of_duplicates
 
 #: A sweep of these keys also compares the frozen views, and the ensemble of all views.
 _KEYS_OF_FROZEN_VIEWS = ("evaluation.heads", "extraction.published.")
 #: paths by kind: metrics, scores, relations and neighbours
 _Files = dict[str, list[str]]
+
+
+def copies(project: Project, dataset: str) -> Job:
+    """Return the job that finds copies among the test clips. The report's audit would wait for a model."""
+    view = view_of_duplicates(project, dataset)
+    splits = list(project.lists.splits(dataset))
+    return project.job(
+        project.paths.copies(dataset),
+        f"copies in {dataset}",
+        {"manifest": project.paths.manifest(dataset), "shards": project.paths.shards(dataset, view)},
+        {"version": STAGES["audit"], "splits": splits},
+        view=view,
+        splits=splits,
+        shard_count=project.config.shard_count(dataset),
+    )
 
 
 def relations(project: Project, dataset: str, run: str, pretraining: str, split: str) -> Job:
@@ -46,7 +59,7 @@ def relations(project: Project, dataset: str, run: str, pretraining: str, split:
     seed = project.paths.seed_of(run)
     features = project.paths.all_features(dataset, run, pretraining)
     depends = {"version": STAGES["relations"], "evaluation": {"relations": values_of(section)}, "seed": seed}
-    return project.job(
+    job = project.job(
         project.paths.relations(dataset, run, pretraining, split),
         f"relations of {dataset}",
         {"views": features, "manifest": project.manifest(dataset, split)},
@@ -55,13 +68,14 @@ def relations(project: Project, dataset: str, run: str, pretraining: str, split:
         settings={"relations": changed_keys(section)},
         **left_out_of_split(project, dataset, split),
     )
+    return _without_copies(project, dataset, job)
 
 
 def neighbours(project: Project, dataset: str, run: str, pretraining: str, split: str) -> Job:
     """Return the job that measures how similar the videos of a class are, in every view."""
     features = project.paths.all_features(dataset, run, pretraining)
     seed = project.paths.seed_of(run)
-    return project.job(
+    job = project.job(
         project.paths.neighbours(dataset, run, pretraining, split),
         f"neighbours of {dataset}",
         {"views": features, "manifest": project.manifest(dataset, split)},
@@ -69,12 +83,13 @@ def neighbours(project: Project, dataset: str, run: str, pretraining: str, split
         seed=seed,
         **left_out_of_split(project, dataset, split),
     )
+    return _without_copies(project, dataset, job)
 
 
 def frame_size(project: Project, dataset: str, split: str) -> Job:
     """Return the job that classifies videos by their frame size alone, which any view's shards record."""
     view = project.config.views_of(dataset)[0]
-    return project.job(
+    job = project.job(
         project.paths.frame_size(dataset, split),
         f"frame sizes of {dataset}",
         {"manifest": project.manifest(dataset, split), "shards": project.paths.shards(dataset, view)},
@@ -83,6 +98,7 @@ def frame_size(project: Project, dataset: str, split: str) -> Job:
         shard_count=project.config.shard_count(dataset),
         **left_out_of_split(project, dataset, split),
     )
+    return _without_copies(project, dataset, job)
 
 
 def compare(project: Project, dataset: str, ablation: str) -> Job:
@@ -112,8 +128,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         options = {"sweep": {"variants": variants}}
     else:
         options = _patterns(inputs)
-    inputs["audit"] = _audit_with_copies(project, dataset)
-    return project.job(
+    job = project.job(
         f"{paths.dataset(dataset)}/ablation_{ablation}.json",
         f"ablation {ablation}",
         {**inputs, "manifest": paths.manifest(dataset)},
@@ -121,19 +136,19 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         **options,
         sizes=inputs.get("sizes"),
         **seen_options(project, dataset, cells),
-        audit=inputs["audit"],
         logs=packed(_logs(project, ablation)),
         settings=_settings(project.config, ablation),
     )
+    return _without_copies(project, dataset, job)
 
 
-def _audit_with_copies(project: Project, dataset: str) -> list[str]:
-    """Return a user's audit if it has found copies. Otherwise an ablation need not wait for its features."""
-    file = project.paths.audit(dataset)
-    with suppress(DatasetError):
-        if project.config.datasets[dataset].kind == "folder" and read_audit(Path(file)).copies:
-            return [file]
-    return []
+def _without_copies(project: Project, dataset: str, job: Job) -> Job:
+    """Let a job leave out the test clips that are copies. The variants of a sweep share their data set's."""
+    if keeps_splits_whole(project, dataset):
+        return job.extended({"copies": []})
+    base = project.config.datasets[dataset].based_on if dataset in project.config.variants else None
+    file = project.paths.copies(base or dataset)
+    return job.extended({"copies": [file]}, audit=file)
 
 
 def _logs(project: Project, ablation: str) -> list[str]:

@@ -28,7 +28,11 @@ def seen_options(project: Project, dataset: str, cells: Sequence[Cell]) -> Docum
     splits = {cell.split for cell in cells}
     if keeps_splits_whole(project, dataset):
         counts = project.lists.seen(dataset) if trainings else {}
-        return {"seen": {split: counts[split] for split in counts.keys() & splits}}
+        has_other_form = project.config.datasets[dataset].form != CLIPS
+        return {
+            "seen": {split: counts[split] for split in counts.keys() & splits},
+            "within_training": has_other_form and project.lists.listing(dataset).tests_within_training,
+        }
     seen = project.lists.seen_clips(dataset, pretrained=bool(trainings))
     # Its own encoders are pretrained again once they have seen a test clip, but not those of another.
     formerly = formerly_trained(project, dataset, trainings) if source != dataset else set()

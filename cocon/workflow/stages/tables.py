@@ -36,9 +36,7 @@ def audit(project: Project, dataset: str) -> Job:
     paths = project.paths
     splits = project.lists.splits(dataset)
     evaluation = config.recipe_of(dataset).evaluation
-    # Duplicates show best in rgb, even if the model does not use it.
-    views = config.views_of(dataset) or config.encoded_views_of(dataset)
-    view = PHOTOGRAPH if PHOTOGRAPH in views else views[0]
+    view = view_of_duplicates(project, dataset)
     features = {}
     has_features = any(PROTOCOLS[evaluation.kind(name)].reads == FEATURES for name in evaluation.protocols)
     if has_features and not config.datasets[dataset].is_multi_label:
@@ -71,6 +69,12 @@ def audit(project: Project, dataset: str) -> Job:
         settings={**fusion, "linear": changed_keys(linear)},
         shard_count=config.shard_count(dataset),
     )
+
+
+def view_of_duplicates(project: Project, dataset: str) -> str:
+    """Return the view in which clips are compared. Copies show best in rgb, even if the model lacks it."""
+    views = project.config.views_of(dataset) or project.config.encoded_views_of(dataset)
+    return PHOTOGRAPH if PHOTOGRAPH in views else views[0]
 
 
 def summary(project: Project, dataset: str) -> Job:

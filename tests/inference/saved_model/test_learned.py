@@ -87,6 +87,8 @@ def test_a_new_video_with_a_learned_file_of_another_modality_is_not_new() -> Non
         Video("b", "b.mp4", "", "", {}, signals={"imu": SignalFile(Path("other.csv"))}),
     ]
     assert learned.among(videos) == [True, True, False]
+    adapted_to = Video("a", "a.mp4", "", "", {}, signals={"imu": SignalFile(Path("other.csv"))})
+    assert Learned().with_videos([adapted_to]).among(videos) == [False, False, True]
 
 
 def test_timelines_are_scored_without_the_learned_time() -> None:

@@ -17,7 +17,7 @@ from cocon.timelines.evaluation import learning_curve, probe, protocol
 from cocon.timelines.evaluation.held_out import HeldOut
 from cocon.timelines.evaluation.protocol import train
 from cocon.timelines.evaluation.result import Evaluation
-from cocon.timelines.evaluation.summary import caveat, held_out_in_words, overview
+from cocon.timelines.evaluation.summary import caveat, format_evaluation, held_out_in_words, overview
 from cocon.timelines.features.components import StepFeatures, recordings_in
 from cocon.timelines.recordings.events import Event
 from cocon.timelines.recordings.unmarked import gaps
@@ -188,6 +188,16 @@ def test_a_model_has_all_views_and_cost_chooses_only_the_fast_ones() -> None:
 
 def test_there_is_no_fast_classifier_that_loses_much() -> None:
     assert list(train(*made_up("abc", noise={"rgb": 30, "flow": 0.15}), "whole")[1]) == [EVENTS]
+
+
+@pytest.mark.parametrize(("tested", "shared", "is_new"), [("", 0, False), ("c", 0, True), ("c", 1, False)])
+def test_only_whole_test_recordings_give_an_accuracy_on_new_ones(
+    tested: str, shared: int, is_new: bool
+) -> None:
+    evaluation, _ = train(*made_up("abc", tested=tested), framing="whole")
+    evaluation = evaluation.model_copy(update={"shared_recordings": shared})
+    assert format_evaluation(evaluation).startswith("Timelines: " if is_new else "The accuracy on new rec")
+    assert ("within the training data" in held_out_in_words(evaluation)) != is_new
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.datasets.inputs import videos_from
 from cocon.evaluation.ablation import read_ablation
+from cocon.evaluation.gate import WITHIN_TRAINING
 from cocon.features.clips.table import read_features
 from cocon.inference.metrics import AllSeenError
 from cocon.inference.retrieval import in_project
@@ -86,12 +87,14 @@ def test_one_behaviour_is_enough_and_unmarked_movement_is_background(project: tu
     assert "day3@0.000-" in Path("results/rec/pretraining.csv").read_text()
     for page in ("report.html", "model/README.md"):
         assert "always background" in Path("results/rec", page).read_text()
+        assert "accuracy on new recordings has not been measured" in Path("results/rec", page).read_text()
     model = cocon.load("results/rec/model")
     segments = model.timeline("new.mp4")
     assert jumps(segments) == pytest.approx(np.array([(10, 13), (95, 98)]), abs=0.5)
     assert [segment.label for segment in segments] == [None, "jump", None, "jump", None]
     assert (segments[0].start, segments[-1].end) == pytest.approx((0, 110), abs=0.1)
     assert model.classes_.tolist() == ["jump"]
+    assert model.metrics_[-1]["within_training"]
     assert model.predict_proba("rec/day3.mp4")[0, 0] > 0.5
 
 
@@ -160,7 +163,10 @@ def test_an_ablation_compares_frames_by_recordings(
     }
     Path("ablation.yaml").write_text(json.dumps({"ablations": {"rec": section}}))
     cocon_run("ablation_rec", "--configfile", "short.yaml", "rec.yaml", "ablation.yaml", "--cores", "1")
-    untrained, trained = read_ablation(Path("results/rec/ablation_rec.json")).cells
+    ablation = read_ablation(Path("results/rec/ablation_rec.json"))
+    assert WITHIN_TRAINING in ablation.warnings
+    assert WITHIN_TRAINING in Path("results/rec/summary.json").read_text()
+    untrained, trained = ablation.cells
     (paired,) = trained.comparisons
     assert (paired.reference, paired.groups) == ("random", 3)
     assert paired.difference == pytest.approx(trained.mean - untrained.mean)

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from cocon.files import write_json
 from cocon.workflow.project import Project
 from cocon.workflow.stages import ablations
 from tests.workflow.conftest import FEW_VIDEOS, MINE, config_with, write_table
@@ -37,6 +36,6 @@ def test_all_jobs_of_an_ablation_leave_out_the_same_clips() -> None:
         ablations.frame_size(project, "mine", "1"),
     ]
     assert {job.options[job.options.index("--leave-out") + 1] for job in jobs} == {'{"1":"3"}'}
-    assert not jobs[0].inputs["audit"]
-    write_json(Path(project.paths.audit("mine")), {"duplicates": {"1": {"copies": {"d": "b"}}}})
-    assert ablations.compare(project, "mine", "few").inputs["audit"] == [project.paths.audit("mine")]
+    copies = project.paths.copies("mine")
+    assert {job.options[job.options.index("--audit") + 1] for job in jobs} == {copies}
+    assert all(job.inputs["copies"] == [copies] for job in jobs), "whether or not there is a report"
