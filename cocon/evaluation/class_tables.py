@@ -32,7 +32,7 @@ def class_note(result: ByClass, most: int | None = None) -> str:
     if any(counts.with_training for counts in shown):
         sentences.append(
             f"{_MARK} Fewer than {FEWEST_TEST_CLIPS} test clips, so the row also counts a cross-validation "
-            "within the training clips, which the encoders may have seen. The overall figures do not."
+            "within the training data. The overall figures do not."
         )
         if not all(counts.with_training for counts in shown):
             sentences.append("The other rows count only test clips.")

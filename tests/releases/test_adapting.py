@@ -7,8 +7,10 @@ import numpy as np
 import pytest
 
 from cocon import load
+from cocon.datasets.manifest import Video
 from cocon.inference.in_memory import write_losslessly
 from cocon.inference.saved_model.config import read_config
+from cocon.inference.saved_model.load import Model
 from tests.inference.project import cocon
 from tests.releases.archives import oldest_and_newest, unpacked
 from tests.releases.test_answers import cocon as in_folder
@@ -76,3 +78,15 @@ def test_a_model_of_tracks_is_told_to_train_again(
     monkeypatch.chdir(unpacked("0.12.0", tmp_path))
     assert cocon("adapt", "tracks", "--model", "results/tracks", "--output", "adapted") != 0
     assert "cannot be adapted, since it reads only tracks, sensors" in capfd.readouterr().err
+
+
+def test_a_model_of_recordings_knows_what_it_was_centred_on(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(unpacked("0.19.0", tmp_path))
+    write_negatives("rec")
+    videos = [Video(path.name, path, "", "", {}) for path in Path("negatives").glob("*.mov")]
+    with load("results/rec") as model:
+        model.adapt("negatives", output="adapted").close()
+    assert not any(Model("results/rec").learned.among(videos))
+    assert all(Model("adapted").learned.among(videos))

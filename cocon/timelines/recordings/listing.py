@@ -112,7 +112,7 @@ class Untrimmed(Listing):
 
     @property
     def tests_within_training(self) -> bool:
-        """Whether no event is kept for the test, or a recording has rows of both the test and the training."""
+        """Whether no event is kept for the test, or a recording has both test and training rows."""
         tested = [event for event in self.events if event.split == TEST]
         trained = {event.recording for event in self.events if event.split != TEST}
         return all(event.label == NONE for event in tested) or any(row.recording in trained for row in tested)

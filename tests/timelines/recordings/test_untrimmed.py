@@ -55,6 +55,14 @@ def test_no_chunk_is_tiny_or_without_a_picture(extent: Span | None, ids: list[st
     assert [chunk.id for chunk in chunks_of(Video("x", "x.mp4", "", "", {}), extent)] == ids
 
 
+@pytest.mark.parametrize(
+    ("row", "expected"),
+    [("b.mp4,2,4,x,test", False), ("b.mp4,2,4,x,train", True), ("c.mp4,10,12,x,test", True)],
+)
+def test_only_whole_test_recordings_are_outside_the_training(row: str, expected: bool) -> None:
+    assert listed("c.mp4,2,4,x,train", row, columns=",split").tests_within_training == expected
+
+
 def groups_in(found: Untrimmed) -> dict[str, str]:
     return {event.recording: event.group for event in found.events}
 
