@@ -45,6 +45,11 @@ def with_new_defaults(datasets: Collection[str]) -> Iterator[None]:
         _renewed.reset(token)
 
 
+def has_new_defaults(dataset: str) -> bool:
+    """Return whether :func:`with_new_defaults` applies to a data set."""
+    return dataset in _renewed.get()
+
+
 def apply_stored_defaults(config: Config, *, lenient: bool = False) -> None:
     """Give each data set the defaults that it began with, in place.
 
@@ -103,7 +108,7 @@ def _recipe_on(stored: Document, config: Config, names: list[str], source: str) 
 
 def _stored_for(config: Config, dataset: str) -> Document | None:
     """Return the stored defaults of a data set. A new one takes those of the shards or encoders it reads."""
-    if dataset in _renewed.get():
+    if has_new_defaults(dataset):
         return None
     for name in (dataset, config.owner_of_shards(dataset), config.trained_on(dataset)):
         if stored := opened_defaults(config.results / name, config, name):

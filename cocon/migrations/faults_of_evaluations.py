@@ -181,7 +181,7 @@ CORRECTIONS: tuple[Correction, ...] = (
         _has_former_classifier,
     ),
     Correction("0.20.0", "its fine-tuning neglected rare classes", _is_unbalanced_fine_tuning),
-    Correction("0.20.0", "its held-out videos and shared scenes may be wrong", _is_former_audit),
+    Correction("0.20.0", "its checks of labels and scenes have been corrected", _is_former_audit),
     Correction("0.20.0", "its intervals ignored the groups of the test videos", _has_narrow_intervals),
     Correction("0.20.0", "it was mirrored although flips are turned off", _is_mirrored_against_settings),
     Correction(

@@ -26,6 +26,7 @@ from cocon.config.sweeps import add_variants
 from cocon.config.under_snakemake import different
 from cocon.errors import CoConError, ConfigError, OutputError
 from cocon.files import write_text
+from cocon.migrations.projects import values_of_lost_files
 from cocon.shards.writer import work_folder
 from cocon.text.terminal import printable
 from cocon.text.words import listed
@@ -76,9 +77,13 @@ class ForgottenSettings:
         dag = self._workflow.dag
         for dataset_nodes in self._replacing_nodes().values():
             forgotten: dict[Any, tuple[Job, list[str]]] = {}
+            lost_values: dict[str, Any] = {}
             for node, job in dataset_nodes:
                 if causes := self._causes(node, self._former_command(job)):
                     forgotten[node] = job, causes
+                elif values := values_of_lost_files(self._project.config, self._project.records, job):
+                    forgotten[node] = job, []
+                    lost_values |= values
             first = [node for node in forgotten if self._follows_none_of(node, forgotten)]
             if not first or any(map(self._reruns.is_node_forced, first)):
                 continue
@@ -87,7 +92,10 @@ class ForgottenSettings:
             # The rule would also repeat those of its results that these settings do not change.
             is_whole_rule = all(other in forgotten for other in dag.jobs if other.rule is node.rule)
             to_force = node.rule.name if is_whole_rule else self._output_of(node)
-            error = self._error(forgotten.values(), self._former_command(job), to_force)
+            if lost_values:
+                error = _error_without_names(job, lost_values, to_force)
+            else:
+                error = self._error(forgotten.values(), self._former_command(job), to_force)
             if self._request.is_real_run:
                 raise error
             logger.warning(printable(f"A run would stop: {error}", keep="\n"))
@@ -231,6 +239,17 @@ class ForgottenSettings:
             f"keep them with `{shlex.join(words)}`, or replace them by adding "
             f"`--forcerun {shlex.quote(to_force)}`",
         )
+
+
+def _error_without_names(job: Job, values: dict[str, Any], to_force: str) -> ConfigError:
+    """Return the error for results that were made with some values, from files that no run has noted."""
+    settings = listed([f"{key}: {value}" for key, value in values.items()], 3, quoted=False)
+    return ConfigError(
+        f"the command lacks settings with which {job.dataset} was made ({settings}), and so would replace "
+        f"its {job.title.removesuffix(f' of {job.dataset}')}",
+        "keep the results by giving the `--configfile` of your earlier runs, or replace them by adding "
+        f"`--forcerun {shlex.quote(to_force)}`",
+    )
 
 
 def _options_of(changes: dict[str, Any]) -> list[str]:

@@ -74,8 +74,10 @@ class Request:
         for line in (*notices(self._config), *self._unread_by_targets()):
             logger.warning(f"config: {line}")
         for dataset in self._config.datasets:
-            command = run_command(f"eval_{dataset} --new-defaults")
             if keys := kept_keys(self._config, dataset):
+                has_model = (self._config.results / dataset / "model").exists()
+                targets = f"eval_{dataset} model_{dataset}" if has_model else f"eval_{dataset}"
+                command = run_command(f"{targets} --new-defaults")
                 values = ", ".join(f"{key}: {kept} (now {today})" for key, (kept, today) in keys.items())
                 hint = f"`{command}` switches to the current ones"
                 logger.info(f"{dataset} keeps the defaults that it was made with: {values}; {hint}")

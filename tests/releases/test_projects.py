@@ -18,7 +18,7 @@ from cocon.shards import Shard
 from cocon.versions import __version__
 from tests import warm
 from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
-from tests.workflow.conftest import Workflow
+from tests.workflow.conftest import Workflow, jobs_in
 
 TRAINING = {
     "clip": {"blocks": 4, "frames_per_block": 4, "stride": 1, "predicted_blocks": 1, "crop": {"rgb": 32}},
@@ -178,7 +178,9 @@ def test_an_upgrade_plans_only_what_a_fault_has_touched(
     assert (steps - FOLLOWING if rules else steps) == set(rules.split())
     shutil.rmtree(finished.folder / ".snakemake")
     make_all_files_new(finished.folder)
-    assert finished.plan(*command.split()) == planned
+    said = finished.run("--dry-run", *command.split())
+    assert ({} if "Nothing to be done" in said else jobs_in(said)) == planned
+    assert "would stop" not in said
 
 
 def runs_to_the_end(case: tuple[str, str, str]) -> object:
@@ -245,6 +247,22 @@ def test_a_corrected_result_stays_until_its_successor_is_complete(project: Calla
     finished.run("clips/", "--touch")
     assert finished.plan("clips/") == {}
     assert model.read_bytes() == former
+
+
+def test_the_first_run_stops_if_it_lacks_the_file_that_no_run_has_noted(
+    project: Callable[[str], Project],
+) -> None:
+    finished = project("0.17.0")
+    settings = (finished.folder / "short.yaml").rename(finished.folder / "mine.yml")
+    said = finished.fail("clips/", status=2)
+    assert "the command lacks settings with which clips was made" in said
+    forced = said.partition("--forcerun ")[2].partition("`")[0]
+    assert "would stop" not in finished.run("clips/", "--dry-run", "--forcerun", forced)
+    # A value that the user gives is meant.
+    settings.write_text(settings.read_text().replace("warmup_steps: 2", "warmup_steps: 1"))
+    said = finished.run("clips/", "--dry-run", "--configfile", "mine.yml")
+    assert "warmup_steps 2 → 1" in said
+    assert "would stop" not in said
 
 
 def test_new_defaults_are_stored_by_a_run_and_not_by_a_dry_run(project: Callable[[str], Project]) -> None:
