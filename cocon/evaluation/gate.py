@@ -151,6 +151,11 @@ class Gate:
         )
 
 
+def column_of_training(notes: Collection[str]) -> dict[str, int]:
+    """Return the cell by which each row of a CSV file repeats :data:`WITHIN_TRAINING`, if that is noted."""
+    return {"within_training": 1} if WITHIN_TRAINING in notes else {}
+
+
 def row_numbers(ids: Collection[str], manifest: Sequence[Video]) -> str:
     """Name some rows of a manifest as "1-12,15". Thousands of ids would not fit into a command line."""
     runs = []
