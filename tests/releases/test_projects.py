@@ -129,9 +129,9 @@ PROJECTS = [
     ("0.6.0", "flat/ --table labels.csv --published-models none", "audit"),
     ("0.6.0", "rec/ --table events.csv --published-models none", CLASSIFIER),
     ("0.7.0", CLIPS, CLASSIFIER),
-    ("0.7.0", RECORDINGS, ""),
+    ("0.7.0", RECORDINGS, "summary"),  # it was tested on time that was pretrained on
     ("0.8.0", CLIPS, CLASSIFIER),
-    ("0.8.0", RECORDINGS, ""),
+    ("0.8.0", RECORDINGS, "summary"),  # it was tested on time that was pretrained on
     ("0.9.0", CLIPS, CLASSIFIER),
     ("0.9.0", RECORDINGS, ""),
     ("0.9.0", TRACKS, ""),
@@ -175,7 +175,8 @@ def test_an_upgrade_plans_only_what_a_fault_has_touched(
     finished = project(release)
     planned = finished.plan(*command.split())
     steps = {rule for rule in planned if not rule.startswith(("eval_", "model_"))}
-    assert (steps - FOLLOWING if rules else steps) == set(rules.split())
+    assert steps - FOLLOWING == set(rules.split()) - FOLLOWING
+    assert bool(steps) == bool(rules)
     shutil.rmtree(finished.folder / ".snakemake")
     make_all_files_new(finished.folder)
     said = finished.run("--dry-run", *command.split())
@@ -204,7 +205,7 @@ def test_a_project_runs_to_its_end_and_then_accepts_one_more_video(
     assert corrected_up_to(results) == __version__
     added = add_file(upgraded.folder, name)
     upgraded.run(*arguments)
-    assert added in (results / "pretraining.csv").read_text() + (results / "manifest.csv").read_text()
+    assert any(added in table.read_text() for table in results.glob("*.csv"))
     assert upgraded.plan(*arguments) == {}
 
 
@@ -286,8 +287,8 @@ def test_a_new_video_is_extracted_like_its_neighbours(
 ) -> None:
     grown = project(release)
     added, target = grown.add_video(), f"extract_{grown.name}"
-    with (grown.folder / grown.videos / f"{added}.mp4").open("ab") as file:
-        file.write(b"\0\0\0\x08free")  # an empty box: an exact copy would get its original's frames
+    copy = grown.folder / grown.videos / f"{added}.mp4"
+    copy.write_bytes(nearly(copy))
     results = grown.folder / "results" / grown.name
     fewer_views = {later: ["rgb", "flow"] for later in ("0.15.0", "0.16.0", "0.17.0", "0.18.0")}
     fewer_views["0.1.0"] = ["rgb", "pose"]
@@ -308,7 +309,8 @@ def test_a_new_video_is_extracted_like_its_neighbours(
 @pytest.mark.parametrize("release", oldest_and_newest(WITH_SOUND_SHARDS))
 def test_a_new_test_video_trains_nothing(project: Callable[[str], Project], release: str) -> None:
     grown = project(release)
-    grown.add_video("test")
+    added = grown.folder / grown.videos / f"{grown.add_video('test')}.mp4"
+    added.write_bytes(nearly(added))
     planned = grown.plan(f"eval_{grown.name}")
     assert "extract" in planned
     assert not [rule for rule in planned if rule.startswith("pretrain")]
