@@ -2,7 +2,8 @@
 
 import re
 import shlex
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
+from datetime import datetime
 from pathlib import Path
 
 from cocon.config.schema import Columns
@@ -33,6 +34,10 @@ _RARER = {
 }
 #: The column of a saved table that says when a row was answered on a page.
 ACCEPTED_AT = "accepted_at"
+#: The label with which a page has saved a row. If the row has another one, it has been edited by hand.
+ACCEPTED_LABEL = "accepted_label"
+#: This cell is filled in the rows of events that a page has copied from earlier rounds.
+CARRIED = "carried_over"
 #: The column by which a table of ``cocon suggest`` or of its pages names its project.
 PROJECT = "cocon_project"
 _WHO = ("subject", "participant", "person", "individual", "patient", "animal", "performer", "actor", "signer")
@@ -180,3 +185,16 @@ def check_found(source: Path, columns: Columns, found: Collection[str]) -> None:
                 f"{source} has no column or tier '{name}' that can be read as {key}",
                 f"correct it with --column {key}=NAME; --column {key}= takes the usual names",
             )
+
+
+def is_edited(row: Mapping[str, str]) -> bool:
+    """Return whether a row that a page has saved has been given another label, or none, by hand."""
+    return ACCEPTED_LABEL in row and row[ACCEPTED_LABEL] != row.get("label", row[ACCEPTED_LABEL])
+
+
+def accepted_at(row: Mapping[str, str]) -> float:
+    """Return when a row was answered on a page, in seconds since 1970; 0 if it does not say."""
+    try:
+        return datetime.fromisoformat(row.get(ACCEPTED_AT, "")).timestamp()
+    except ValueError:
+        return 0.0

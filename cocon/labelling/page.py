@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from cocon import system
-from cocon.datasets.columns import ACCEPTED_AT, EMPTY, PROJECT
+from cocon.datasets.columns import ACCEPTED_AT, ACCEPTED_LABEL, EMPTY, PROJECT
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.label_table import LabelTable, Row, name_of
 from cocon.files import fingerprint, write_text
@@ -38,6 +38,7 @@ def write_page(
     videos: Sequence[Video],
     shards: ShardSet | Sequence[SignalShard],
     background: str = "",
+    answered: Mapping[str, float] | None = None,
 ) -> None:
     """Write the page.
 
@@ -48,11 +49,12 @@ def write_page(
         videos: those of ``table.suggested``.
         shards: that have their frames; without videos, those of the tracks and sensors.
         background: the label of time that shows none of the classes; empty: there is no such label.
+        answered: when the table's clips were answered, see :func:`dated_rows`.
     """
     labels = {row["label"] for row in table.rows.values()} - {"", background}
     data = {
         **shared_data(title, table),
-        "rows": _by_id(table.rows),
+        "rows": dated_rows(table, answered or {}),
         "suggested": _by_id(table.suggested),
         "classes": sorted(labels),
         "background": background,
@@ -75,11 +77,23 @@ def shared_data(title: str, table: LabelTable) -> dict[str, Any]:
     """
     return {
         "project": fingerprint([title, table.project]),
-        "made": datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z"),
-        "columns": [*table.columns, ACCEPTED_AT],
+        "made": _as_in_browser(datetime.now(UTC)),
+        "columns": [*table.columns, ACCEPTED_AT, ACCEPTED_LABEL],
         "constant": {PROJECT: table.project},
         "unreadable": sorted(EMPTY),
     }
+
+
+def dated_rows(table: LabelTable, answered: Mapping[str, float]) -> list[tuple[str, Row]]:
+    """Return the rows of a table with their ids. ``answered`` has their times by id, in s since 1970."""
+    cells = {
+        name: _as_in_browser(datetime.fromtimestamp(time, UTC)) for name, time in answered.items() if time
+    }
+    return [(name, row | {ACCEPTED_AT: cells.get(name, "")}) for name, row in _by_id(table.rows)]
+
+
+def _as_in_browser(time: datetime) -> str:
+    return time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def _by_id(rows: Mapping[str, Row]) -> list[tuple[str, Row]]:

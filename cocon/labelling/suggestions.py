@@ -117,7 +117,7 @@ def _suggest_excerpts(results: Path, count: int, output: Path | None, shards: Pa
 def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path) -> list[Suggestion]:
     """Choose clips of a project, and write the page or the table."""
     pictures = stored_pictures(shards)
-    videos = read_with_saved_labels(results, output)
+    videos, answered = read_with_saved_labels(results, output)
     label_count = sum(bool(video.label) for video in videos)
     skipped = _read_skipped(results, label_count)
     pool = pool_of(videos, read_views(results))
@@ -138,7 +138,7 @@ def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path)
             raise ConfigError(
                 "the project has no shards with frames to show", "use --output next.csv, or --shards"
             )
-        write_page(output, results.resolve().name, table, suggested, pictures or signals)
+        write_page(output, results.resolve().name, table, suggested, pictures or signals, answered=answered)
     _write_history(results, {video.id: label_count for video in suggested} | skipped)
     return [_suggestion(video, reason) for video, reason in chosen]
 

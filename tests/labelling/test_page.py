@@ -1,5 +1,6 @@
 """The page for labelling, in a browser."""
 
+import csv
 import re
 from dataclasses import replace
 from pathlib import Path
@@ -164,6 +165,24 @@ def test_what_is_corrected_or_removed_by_hand_stays_so(
     next_page(tab, results)
     assert not tab.locator(".notice:visible").count()
     assert labels_in(save(tab, table)) == {ids[0]: "jump", ids[1]: "run"}
+
+
+@pytest.mark.browser
+def test_answers_keep_their_times_from_round_to_round(tab: "Page", results: Results, tmp_path: Path) -> None:
+    def times(table: Path) -> dict[str, str]:
+        return {row["video"]: row["accepted_at"] for row in csv.DictReader(table.read_text().splitlines())}
+
+    ids = next_page(tab, results)
+    enter(tab, "walk", "run")
+    first = save(tab, tmp_path / "labels.csv")
+    tab.locator("#clips button").first.click()
+    tab.keyboard.press("Delete")
+    second = save(tab, tmp_path / "labels (1).csv")
+    first.touch()
+    next_page(tab, results)
+    third = save(tab, tmp_path / "next.csv")
+    assert labels_in(third) == {ids[1]: "run"}
+    assert times(third) == times(second)
 
 
 @pytest.mark.browser

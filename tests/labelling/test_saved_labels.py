@@ -42,7 +42,7 @@ def write(name: str, answers: dict[str, tuple[str, str]], modified: int, project
 
 
 def labels(results: Results, output: str = "label.html") -> dict[str, str]:
-    return {v.id: v.label for v in read_with_saved_labels(results.folder, Path(output)) if v.label}
+    return {v.id: v.label for v in read_with_saved_labels(results.folder, Path(output))[0] if v.label}
 
 
 def test_the_projects_table_counts_as_a_run_would_read_it(
@@ -51,7 +51,7 @@ def test_the_projects_table_counts_as_a_run_would_read_it(
     caplog.set_level(logging.INFO)
     Path("labels.csv").write_text("file;class;split;group\n0_0.mp4;x;test;Ann\n2_0.mp4;y;train;Bob\n")
     assert labels(results) == {"0_0": "x", "2_0": "y"}
-    first = read_with_saved_labels(results.folder, None)[0]
+    first = read_with_saved_labels(results.folder, None)[0][0]
     assert (first.splits, first.group) == ({"1": "test"}, "Ann")
     assert "labels.csv corrects the label of 0_0.mp4" in caplog.text
     assert "labels.csv removes the label of 1_0.mp4" in caplog.text
@@ -104,3 +104,49 @@ def test_a_table_that_names_no_project_counts_unless_it_may_be_anothers(
     (other / SUGGESTED).write_text("{}")
     assert labels(results) == OF_THE_RUN
     assert "a.csv is passed over, since it may be of the project other" in caplog.text
+
+
+def save(name: str, modified: int, **answers: tuple[str, str, int]) -> None:
+    """Write a table with the present label, the saved label and the minute of the clips 2_0 and 3_0."""
+    write(name, {clip: (label, BEFORE) for clip, label in OF_THE_RUN.items()}, modified)
+    header, *rows = Path(name).read_text().splitlines()
+    lines = [f"{header},accepted_label"]
+    for row in rows:
+        video, label, split, project, time = row.split(",")
+        saved = label
+        if answer := answers.get({"2_0.mp4": "two", "3_0.mp4": "three"}.get(video, "")):
+            label, saved, minute = answer
+            time = f"1970-01-01T00:{minute}:00.000Z"
+        lines.append(",".join([video, label, split, project, time, saved]))
+    Path(name).write_text("\n".join(lines))
+    os.utime(name, (modified, modified))
+
+
+@pytest.mark.parametrize(("edited", "expected"), [("a", "b"), ("hand", "hand"), ("", None)])
+@pytest.mark.parametrize(
+    "names", [("labels.csv", "other.csv"), ("other.csv", "labels.csv"), ("a.csv", "b.csv")]
+)
+def test_the_time_of_a_file_counts_only_for_its_edited_rows(
+    results: Results,
+    caplog: pytest.LogCaptureFixture,
+    names: tuple[str, str],
+    edited: str,
+    expected: str | None,
+) -> None:
+    caplog.set_level(logging.INFO)
+    save(names[0], 9000, two=(edited, "a", 20), three=("b", "b", 20))
+    save(names[1], 2000, two=("b", "b", 30), three=("", "", 30))
+    found = labels(results)
+    assert (found.get("2_0"), found.get("3_0")) == (expected, None)
+    assert f"3_0.mp4; {names[1]} has the later answer" in caplog.text
+
+
+@pytest.mark.parametrize(("minute", "modified", "expected"), [(11, 9000, "2"), (13, 900, "x")])
+def test_a_run_between_two_tables_changes_nothing(
+    results: Results, minute: int, modified: int, expected: str
+) -> None:
+    results.label(["2_0"])
+    os.utime(results.folder / "manifest.csv", (1000, 1000))
+    save("labels.csv", 950, two=("2", "2", 12))
+    save("other.csv", modified, two=("x", "x", minute))
+    assert labels(results)["2_0"] == expected

@@ -15,7 +15,16 @@ from functools import partial
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import ACCEPTED_AT, COLUMNS, PROJECT, Row, name_groups, read_rows, split_number
+from cocon.datasets.columns import (
+    ACCEPTED_AT,
+    ACCEPTED_LABEL,
+    COLUMNS,
+    PROJECT,
+    Row,
+    name_groups,
+    read_rows,
+    split_number,
+)
 from cocon.datasets.grouping import with_whole_groups
 from cocon.datasets.known.kept import with_kept_split, with_kept_split_of_sets
 from cocon.datasets.known.ledger import knows_its_files
@@ -229,7 +238,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
     if ranges:
         table.notes.append(str(ranges))
         read += [ranges.start, ranges.end]
-    table.read_only([*read, ACCEPTED_AT, PROJECT])
+    table.read_only([*read, ACCEPTED_AT, ACCEPTED_LABEL, PROJECT])
     return ranges
 
 

@@ -144,8 +144,7 @@ function settleField() {
 
 function save() {
   if (!settleField()) return;
-  // cocon/labelling/saved_labels.py says what the times mean.
-  const rows = new Map(data.rows.map(([id, row]) => [id, { ...row, accepted_at: row.label && data.made }]));
+  const rows = new Map(data.rows);
   const entries = remembered();
   for (const entry of [...noticed.others, ...ownEntries()]) {
     if (entry.answer.label || entries.get(entry.id)?.former.length) rows.set(entry.id, answeredRow(entry));

@@ -8,7 +8,9 @@ function cell(text = "") {
 
 // Download rows, which have their cells by column, as labels.csv.
 function downloadTable(rows) {
-  const lines = [data.columns, ...rows.map((row) => data.columns.map((column) => data.constant[column] ?? row[column]))];
+  // The second copy of the label tells a later edit by hand from the answer that was given here.
+  const filled = rows.map((row) => ({ ...row, ...data.constant, accepted_label: row.label }));
+  const lines = [data.columns, ...filled.map((row) => data.columns.map((column) => row[column]))];
   const text = lines.map((cells) => `${cells.map((each) => cell(each)).join(",")}\r\n`).join("");
   // Bytes of file names that are no UTF-8 came as lone surrogates. Excel needs the byte order mark.
   const parts = text.split(/([\udc80-\udcff])/u).map((part, odd) => (odd % 2 ? Uint8Array.of(part.charCodeAt(0) & 255) : part));

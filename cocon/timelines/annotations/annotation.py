@@ -44,6 +44,8 @@ class Annotation(NamedTuple):
         cells: the split and the group of a table's row, by column; none for other formats.
         observation: tells apart the observations or tasks that one file holds.
         accepted_at: when its excerpt was accepted on the marking page, in ISO 8601, if the table says so.
+        is_edited: its label has been changed by hand since the marking page saved it.
+        is_carried: the marking page has copied it from an earlier round, and says so.
     """
 
     video: str
@@ -56,6 +58,8 @@ class Annotation(NamedTuple):
     cells: Mapping[str, str] = MappingProxyType({})
     observation: str = ""
     accepted_at: str = ""
+    is_edited: bool = False
+    is_carried: bool = False
 
 
 @dataclass(frozen=True)

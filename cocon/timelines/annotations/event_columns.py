@@ -8,6 +8,8 @@ from dataclasses import dataclass, field, replace
 from cocon.config.schema import Columns
 from cocon.datasets.columns import (
     ACCEPTED_AT,
+    ACCEPTED_LABEL,
+    CARRIED,
     COLUMNS,
     PROJECT,
     REMARKS,
@@ -165,6 +167,8 @@ def _errors_as_refusals(is_other: bool) -> Iterator[None]:
     """Turn errors into NoAnnotationsError, which stops no run, if the table seems to be something else."""
     try:
         yield
+    except NoAnnotationsError:
+        raise
     except DatasetError as error:
         if is_other:
             raise NoAnnotationsError(error.message, error.hint) from None
@@ -216,7 +220,8 @@ def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, our
     free = [column for column in table.columns if column not in (video, *labels)]
     observer = named(free, [columns.observer]).get(columns.observer) or observer_column(free)
     subject = next((column for column in named(free, _SUBJECT).values() if column != observer), "")
-    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, ACCEPTED_AT, PROJECT])
+    of_the_page = ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
+    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, *of_the_page])
     return Layout(video, labels, times, observer, subject, roles, ours)
 
 

@@ -8,7 +8,7 @@ from functools import cache
 from itertools import pairwise
 from operator import attrgetter
 
-from cocon.datasets.columns import ACCEPTED_AT, Row, known_names, named, to_type
+from cocon.datasets.columns import ACCEPTED_AT, CARRIED, Row, is_edited, known_names, named, to_type
 from cocon.datasets.time_columns import FRAMES, in_seconds, is_time, times_of_frames, value_of
 from cocon.errors import DatasetError
 from cocon.text.tables import Sheet, Table
@@ -161,7 +161,10 @@ def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Contex
         ids = (cell for column, cell in row.items() if column.lower() == "id" and cell in context.names.ids)
         subject = row[layout.subject] if layout.subject else next(ids, "")
         event = Annotation(recording, start, end, "", where, subject=subject, cells=_roles(row, layout))
-        events += [event._replace(label=label, accepted_at=row.get(ACCEPTED_AT, "")) for label in labels]
+        event = event._replace(
+            accepted_at=row.get(ACCEPTED_AT, ""), is_edited=is_edited(row), is_carried=bool(row.get(CARRIED))
+        )
+        events += [event._replace(label=label) for label in labels]
     return events
 
 

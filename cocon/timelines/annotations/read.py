@@ -311,6 +311,12 @@ def _check_is_table(source: Path, parsed: _ParsedFiles, columns: Columns) -> Non
     is_table = source.is_file() and (source.suffix.lower() != ".json" or _is_table_in_json(source, columns))
     if is_table and (not parsed.refused or any(isinstance(error, NoTimesError) for error in parsed.refused)):
         return
+    if source.is_dir() and parsed.refused and all(isinstance(e, NoTimesError) for e in parsed.refused):
+        raise DatasetError(
+            f"the tables in {source} have no times, and a folder of tables is only for events in recordings",
+            "for clips, give --table one file; to join saved tables, put them into the working folder, and "
+            "`cocon suggest results/NAME --output all.csv` writes one. For recordings, add start and end",
+        )
     if parsed.refused:
         error = parsed.refused[0]
         others = f"; {source} holds no other annotations" if source.is_dir() else ""

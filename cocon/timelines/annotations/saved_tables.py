@@ -3,6 +3,7 @@
 Such a table says exactly which time was watched: a row without a label leaves the rest of each recording
 unknown. So the tables of several people or sittings are joined stretch by stretch, and not by recording.
 Each also carries the rows of earlier rounds, which are copies and no second opinion.
+A row whose label has been emptied withdraws the earlier answers about its time.
 """
 
 import contextlib
@@ -13,7 +14,7 @@ from itertools import combinations, product
 from pathlib import Path
 from typing import NamedTuple
 
-from cocon.datasets.columns import ACCEPTED_AT, PROJECT
+from cocon.datasets.columns import ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export
 from cocon.timelines.annotations.observers import SecondOpinion
@@ -30,7 +31,7 @@ def has_saved_columns(path: Path, times: Sequence[str]) -> bool:
     with contextlib.suppress(OSError), path.open(encoding="utf-8-sig", errors="replace") as file:
         # A spreadsheet may have saved it again with semicolons.
         header = file.readline(200).strip().replace(";", ",").split(",")
-        optional = {"group", PROJECT, ACCEPTED_AT}
+        optional = {"group", PROJECT, ACCEPTED_AT, ACCEPTED_LABEL, CARRIED}
         return header[:5] == ["video", *times, "label", "split"] and set(header[5:]) <= optional
     return False
 
@@ -42,13 +43,18 @@ class _Author(NamedTuple):
         table: the index of the table among the exports.
         observer: the name, which may be empty.
         behaviours: all that they mark in this table.
-        last_accepted: the latest time of acceptance among their rows; empty if none has one.
+        times: those at which their rows were accepted.
     """
 
     table: int
     observer: str
     behaviours: frozenset[str]
-    last_accepted: str
+    times: frozenset[str]
+
+    @property
+    def last_accepted(self) -> str:
+        """The latest of these times; empty if no row has one."""
+        return max(self.times, default="")
 
 
 class _Answer(NamedTuple):
@@ -62,7 +68,18 @@ class _Answer(NamedTuple):
     @property
     def is_carried(self) -> bool:
         """Whether it is known to be a copy from an earlier round."""
-        return bool(self.author.last_accepted and not self.accepted_at)
+        return self.says_carried or bool(self.author.last_accepted and not self.accepted_at)
+
+    @property
+    def says_carried(self) -> bool:
+        """Whether its rows say that they are such a copy."""
+        return any(row.is_carried for row in self.rows)
+
+    @property
+    def recency(self) -> tuple[str, bool, bool, str]:
+        """Sorts answers from the first to the last. An edit or a copy comes after its original."""
+        is_edited = any(row.is_edited for row in self.rows)
+        return self.accepted_at, is_edited, self.says_carried, self.author.last_accepted
 
 
 def join_saved_tables(exports: Sequence[Export], reference: str = "") -> list[SecondOpinion]:
@@ -76,15 +93,14 @@ def join_saved_tables(exports: Sequence[Export], reference: str = "") -> list[Se
     for video, answers in _answers_by_video(saved).items():
         if len({(answer.author, answer.accepted_at) for answer in answers}) == 1:
             continue
-        answers.sort(key=lambda answer: (answer.accepted_at, answer.author.last_accepted), reverse=True)
+        answers.sort(key=lambda answer: answer.recency, reverse=True)
         answers.sort(key=lambda answer: _rank(answer.author.observer, reference))
         for number in {answer.author.table for answer in answers}:
             rows = saved[number].annotations
             saved[number].annotations = [row for row in rows if row.video != video or not row.label]
         first = answers[0].author
-        saved[first.table].annotations += [
-            row._replace(observer=first.observer) for answer in _overlaid(answers) for row in answer.rows
-        ]
+        kept = [row for answer in _overlaid(answers) for row in answer.rows if row.label]
+        saved[first.table].annotations += [row._replace(observer=first.observer) for row in kept]
         saved[first.table].doubts += _contradictions(answers)
         for one, other, span in _watched_independently(answers):
             names = one.author.observer, other.author.observer
@@ -114,14 +130,16 @@ def _answers_by_video(saved: dict[int, Export]) -> dict[str, list[_Answer]]:
     for number, export in saved.items():
         partly_watched = {row.video for row in export.annotations if not row.label and row.end == math.inf}
         for row in export.annotations:
-            if row.label and row.video in partly_watched:
+            is_withdrawn = row.end < math.inf and (row.accepted_at or row.is_edited)
+            if (row.label or is_withdrawn) and row.video in partly_watched:
                 observer = spellings.setdefault(look_alike(row.observer), row.observer)
                 rows_by_author[number, observer].append(row)
 
     answers = defaultdict(list)
     for (number, observer), rows in rows_by_author.items():
-        behaviours = frozenset(look_alike(row.label) for row in rows if row.label != NONE)
-        author = _Author(number, observer, behaviours, max(row.accepted_at for row in rows))
+        behaviours = frozenset(look_alike(row.label) for row in rows if row.label not in ("", NONE))
+        times = frozenset(row.accepted_at for row in rows if row.accepted_at)
+        author = _Author(number, observer, behaviours, times)
         accepted_together = defaultdict(list)
         for row in rows:
             accepted_together[row.video, row.accepted_at].append(row)
@@ -137,10 +155,19 @@ def _contested(one: _Answer, other: _Answer) -> Span | None:
         return None
     if one.author == other.author and not (one.accepted_at and other.accepted_at):
         return None  # a row was added to an excerpt in a spreadsheet
-    ethograms = one.author.behaviours, other.author.behaviours
-    if all(ethograms) and frozenset.isdisjoint(*ethograms):
-        return None  # the work was divided by behaviour
+    if one.author == other.author and one.says_carried and other.says_carried:
+        return None  # they stood side by side in the project's table
+    if _are_divided_by_behaviour(one, other):
+        return None
     return Span(max(one.span.start, other.span.start), min(one.span.end, other.span.end))
+
+
+def _are_divided_by_behaviour(one: _Answer, other: _Answer) -> bool:
+    """Return whether two answers are about different behaviours, and neither can correct the other."""
+    if one.says_carried or other.says_carried or one.author.times & other.author.times:
+        return False
+    ethograms = one.author.behaviours, other.author.behaviours
+    return all(ethograms) and frozenset.isdisjoint(*ethograms)
 
 
 def _agree(one: _Answer, other: _Answer, span: Span) -> bool:

@@ -3,7 +3,7 @@
 import math
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from cocon.config.schema import Columns, FolderDataset
@@ -38,6 +38,8 @@ class Recordings:
         features: the stored features of all time steps, by view.
         has_own_columns: whether the project's settings name the columns or the unit of its table.
         project: how a table names their project.
+        answered: when events were answered, in seconds since 1970, as far as saved tables say so. Those
+            without a label are time whose marks have been withdrawn.
     """
 
     paths: Mapping[str, Path]
@@ -47,6 +49,7 @@ class Recordings:
     features: Mapping[str, StepFeatures]
     has_own_columns: bool = False
     project: str = ""
+    answered: Mapping[Event, float] = field(default_factory=dict)
 
     def row(self, recording: str, span: Span | None, label: str, split: str) -> Video:
         """Return one row of a table.

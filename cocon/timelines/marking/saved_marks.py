@@ -3,22 +3,21 @@
 They may be in another saved table, such as ``labels (1).csv``, or in one that has been overwritten since.
 For that case, ``marks/`` among the results keeps each state of the marks that a command has seen.
 No table of the user's is ever changed. Where the project's table marks a moment, it counts, unless that
-moment has been accepted again since the table was written.
+moment has been answered again since. A row whose label has been emptied withdraws its marks.
 """
 
 import contextlib
 import logging
 import shlex
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime
 from itertools import count
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import ACCEPTED_AT, PROJECT, rows_of
+from cocon.datasets.columns import ACCEPTED_AT, PROJECT, accepted_at, is_edited, rows_of
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.datasets.own.table_owner import is_of_project, project_cell, read_settings
 from cocon.errors import CoConError, DatasetError
@@ -28,7 +27,7 @@ from cocon.text.times import parse_time
 from cocon.timelines.annotations.annotation import as_meant
 from cocon.timelines.annotations.read import annotation_files
 from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS, has_saved_columns
-from cocon.timelines.annotations.stretches import clipped, span_of, stretches_of, time_outside
+from cocon.timelines.annotations.stretches import ROUNDING, clipped, span_of, stretches_of, time_outside
 from cocon.timelines.marking.recordings import Recordings, read_recordings, recordings_in_table
 from cocon.timelines.recordings.events import Event, read_events, write_events
 
@@ -48,7 +47,8 @@ class _Saved(NamedTuple):
 
     Attributes:
         events: all of them, sorted.
-        accepted: when each was accepted, in seconds since 1970, unless it is carried from an earlier round.
+        accepted: when they were answered, in seconds since 1970, as far as the table says so. It also has
+            the rows whose label has been emptied.
         projects: its cells that name a project.
     """
 
@@ -71,9 +71,10 @@ def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
     settings = read_settings(results)
     table = settings.table if settings else None
     folders = [Path(), results.absolute().parent.parent, *([output.parent] if output else [])]
-    tables, last_state = _read_saved(_other_tables(table, folders), recordings, results)
+    own = _read_own(table, recordings)
+    tables, last_state = _read_saved(_other_tables(table, folders), own, recordings, results)
     others = {path: saved.events for path, saved in tables.items()}
-    recordings = _corrected(recordings, tables, _written_at(table, results))
+    recordings = _corrected(recordings, tables, _last_times(own), _written_at(table, results))
     joined = _joined(recordings, [*others.values(), last_state])
     # Elsewhere the project's table is unknown, and so is whether it has lost anything.
     if settings:
@@ -85,7 +86,7 @@ def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
         if added := _lacking(recordings.events, events):
             name = printable(str(path))
             log.info("%s adds %s of marked time; move it away to leave that out", name, _duration(added))
-    return joined
+    return replace(joined, answered=_answered(joined, _last_times([*own, *tables.values()])))
 
 
 def warn_of_unused_marks(results: Path, settings: FolderDataset, *, dry_run: bool) -> None:
@@ -101,7 +102,7 @@ def warn_of_unused_marks(results: Path, settings: FolderDataset, *, dry_run: boo
         return
     try:
         recordings = replace(recordings_in_table(settings), project=project_cell(results))
-        tables, last_state = _read_saved(paths, recordings, results)
+        tables, last_state = _read_saved(paths, _read_own(settings.table, recordings), recordings, results)
     except DatasetError as error:
         log.warning("saved marks cannot be compared with this run's: %s", printable(error.message))
         return
@@ -142,13 +143,21 @@ def _tables_in(folder: Path) -> list[Path]:
     return [path for path in folder.glob("[!.]*.csv") if path.is_file() and _is_from_page(path)]
 
 
+def _read_own(table: Path | None, recordings: Recordings) -> list[_Saved]:
+    """Return the marks of the project's table, or of its folder of tables, as far as a page saved them."""
+    files = annotation_files(table) if table else []
+    with contextlib.suppress(DatasetError):  # a run may understand more than a page writes
+        return [_read_marks(file, recordings) for file in files if _is_from_page(file)]
+    return []
+
+
 def _read_saved(
-    paths: Sequence[Path], recordings: Recordings, results: Path
+    paths: Sequence[Path], own: Sequence[_Saved], recordings: Recordings, results: Path
 ) -> tuple[dict[Path, _Saved], list[Event]]:
     """Return the project's tables among some, and its last state without the marks of other projects.
 
     A table that names no project counts as this one's until another project has a claim to it. By then its
-    marks may be in a state.
+    marks may be in a state. Marks that have been withdrawn since are left out of both.
 
     Raises:
         DatasetError: a time cannot be read.
@@ -157,11 +166,53 @@ def _read_saved(
     foreign: set[Event] = set()
     for path in paths:
         saved = _read_marks(path, recordings)
-        if saved.events and is_of_project(path, saved.projects, results):
+        if (saved.events or saved.accepted) and is_of_project(path, saved.projects, results):
             tables[path] = saved
         elif not any(saved.projects):
             foreign.update(saved.events)
-    return tables, [event for event in _last_state(results) if event not in foreign]
+    times = _last_times([*own, *tables.values()])
+    withdrawn = {event: time for event, time in times.items() if not event.label}
+
+    def standing(events: Iterable[Event]) -> list[Event]:
+        return [event for event in events if _time_of(event, withdrawn) <= times.get(event, 0.0)]
+
+    tables = {path: saved._replace(events=standing(saved.events)) for path, saved in tables.items()}
+    return tables, standing(event for event in _last_state(results) if event not in foreign)
+
+
+def _last_times(tables: Iterable[_Saved]) -> dict[Event, float]:
+    """Return when each row of some tables was last answered."""
+    pairs = [pair for saved in tables for pair in saved.accepted.items()]
+    return dict(sorted(pairs, key=lambda pair: pair[1]))
+
+
+def _time_of(event: Event, times: Mapping[Event, float]) -> float:
+    """Return the latest time of the rows that share a moment with an event; 0 if there are none."""
+
+    def overlaps(row: Event) -> bool:
+        return row.start == event.start or (
+            row.start < event.end - ROUNDING and event.start < row.end - ROUNDING
+        )
+
+    return max(
+        (time for row, time in times.items() if row.recording == event.recording and overlaps(row)),
+        default=0.0,
+    )
+
+
+def _answered(recordings: Recordings, times: Mapping[Event, float]) -> dict[Event, float]:
+    """Return when each event was answered, and when the time that is still unknown was withdrawn."""
+    rows = _by_recording(times)
+    answered: dict[Event, float] = {}
+    events = _by_recording(recordings.events)
+    for recording in rows:
+        own_times = {row: times[row] for row in rows[recording]}
+        answered |= {event: _time_of(event, own_times) for event in events[recording]}
+        split = TEST if recording in recordings.test_only else TRAIN
+        for row in rows[recording]:
+            for unknown in () if row.label else time_outside(events[recording]):
+                answered |= {part._replace(split=split): times[row] for part in clipped([row], unknown)}
+    return answered
 
 
 def _read_marks(path: Path, recordings: Recordings) -> _Saved:
@@ -181,12 +232,13 @@ def _read_marks(path: Path, recordings: Recordings) -> _Saved:
     listed = {recording_of(row["video"]) for _, row in rows if not row["label"]}
     if not listed or 2 * len(listed & recordings.paths.keys()) < len(listed):
         return _Saved([], {}, set())
-    events = set()
     accepted = {}
+    edited = set()
     for where, row in rows:
         recording = recording_of(row["video"])
         label = as_meant(row["label"])
-        if not (label and row[start_column] and recording in recordings.paths):
+        is_answer = label or (row[end_column] and (row.get(ACCEPTED_AT) or is_edited(row)))
+        if not (is_answer and row[start_column] and recording in recordings.paths):
             continue
         try:
             start = parse_time(row[start_column])
@@ -195,10 +247,16 @@ def _read_marks(path: Path, recordings: Recordings) -> _Saved:
             raise DatasetError(f"{where}: {error}", "correct it, or move this table away") from None
         split = TEST if row["split"] == TEST else TRAIN
         event = Event(recording, start, end, label, split, recordings.groups[recording])
-        events.add(event)
-        with contextlib.suppress(ValueError):
-            accepted[event] = datetime.fromisoformat(row.get(ACCEPTED_AT, "")).timestamp()
-    return _Saved(sorted(events), accepted, {row.get(PROJECT, "") for _, row in rows})
+        accepted[event] = accepted_at(row)
+        if is_edited(row):
+            edited.add(event)
+    # An edit answers its whole excerpt anew.
+    excerpts = {(event.recording, accepted[event]) for event in edited if accepted[event]}
+    edited.update(event for event, time in accepted.items() if (event.recording, time) in excerpts)
+    accepted |= dict.fromkeys(edited, path.stat().st_mtime)
+    events = sorted(event for event in accepted if event.label)
+    dated = {event: time for event, time in accepted.items() if time}
+    return _Saved(events, dated, {row.get(PROJECT, "") for _, row in rows})
 
 
 def _written_at(table: Path | None, results: Path) -> float:
@@ -207,21 +265,32 @@ def _written_at(table: Path | None, results: Path) -> float:
     return max((file.stat().st_mtime for file in files if file.exists()), default=0.0)
 
 
-def _corrected(recordings: Recordings, tables: dict[Path, _Saved], since: float) -> Recordings:
-    """Return the recordings with the excerpts that were marked differently after a time, and say so."""
-    excerpts = defaultdict(list)
+def _corrected(
+    recordings: Recordings, tables: dict[Path, _Saved], own: Mapping[Event, float], written: float
+) -> Recordings:
+    """Return the recordings with the excerpts that other tables have answered later, and say so.
+
+    Args:
+        recordings: with the marks of the project's table.
+        tables: the other ones.
+        own: when the rows of the project's table were answered.
+        written: the time that counts for its other rows.
+    """
+    answers = defaultdict(list)
     for path, saved in tables.items():
         for event, time in saved.accepted.items():
-            if time > since:
-                excerpts[time, path, event.recording].append(event)
+            if time > own.get(event, 0.0) and time > (_time_of(event, own) or written):
+                answers[time, path, event.recording].append(event)
     events = _by_recording(recordings.events)
-    for (_, path, recording), rows in sorted(excerpts.items()):
-        former = clipped(events[recording], span_of(rows))
-        if former and sorted(former) != sorted(rows):
-            kept = [part for rest in time_outside(rows) for part in clipped(events[recording], rest)]
-            events[recording] = [*kept, *rows]
-            name = printable(str(path))
-            log.info("%s corrects %s from %g to %g s", name, printable(recording), *span_of(rows))
+    for (_, path, recording), answer in sorted(answers.items()):
+        for rows in stretches_of(answer):
+            former = clipped(events[recording], span_of(rows))
+            marks = [row for row in rows if row.label]
+            if former and sorted(former) != sorted(marks):
+                kept = [part for rest in time_outside(rows) for part in clipped(events[recording], rest)]
+                events[recording] = [*kept, *marks]
+                name = printable(str(path))
+                log.info("%s corrects %s from %g to %g s", name, printable(recording), *span_of(rows))
     return replace(recordings, events=sorted(event for rows in events.values() for event in rows))
 
 

@@ -5,7 +5,9 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import FolderDataset
+from cocon.errors import DatasetError
 from cocon.timelines.annotations import NONE
+from cocon.timelines.annotations.read import read_annotations
 from cocon.timelines.evaluation.agreement import agreement_of
 from cocon.timelines.recordings.listing import list_untrimmed
 from tests.inference.project import write_video
@@ -74,3 +76,31 @@ def test_people_may_divide_the_behaviours() -> None:
 
 def test_a_row_that_is_typed_into_an_excerpt_counts() -> None:
     assert learned(saved(a=excerpt(4, 1, 1) + "a.mp4,6,7,groom,train,\n")) == [(4, 5), (6, 7)]
+
+
+def add_carried(name: str, carried: str, new: str) -> None:
+    """Write a table whose page has copied some rows from earlier rounds."""
+    head = HEAD.replace("accepted_at", "accepted_at,carried_over").replace("train,", "train,,")
+    Path("tables", f"{name}.csv").write_text(
+        head + carried.replace("\n", ",yes\n") + new.replace("\n", ",\n")
+    )
+
+
+def test_a_correction_to_another_class_is_no_division_of_the_work() -> None:
+    settings = saved(a=excerpt(4, 3, 1))
+    add_carried("b", excerpt(4, 1, 2, "rear"), excerpt(8, 1, 3, "rear"))
+    assert learned(settings) == [(4, 5), (8, 9)]
+
+
+def test_a_carried_answer_with_its_time_is_no_second_opinion() -> None:
+    settings = saved(observer_1=excerpt(4, 3, 2))
+    add_carried("observer_2", excerpt(4, 1, 1), excerpt(8, 1, 3))
+    assert learned(settings) == [(4, 7), (8, 9)]
+    assert agreement_of(settings, 0.1) is None
+
+
+def test_a_folder_of_tables_of_clips_is_refused_with_the_way_to_join_them() -> None:
+    Path("tables").mkdir()
+    Path("tables/ann.csv").write_text("video,label,split,accepted_at\na.mp4,groom,train,\n")
+    with pytest.raises(DatasetError, match="a folder of tables is only for events in recordings"):
+        read_annotations(Path("tables"), Path("rec"))

@@ -95,7 +95,7 @@ def save(page: Page, places: set[int], path: str) -> list[Mark]:
     with open(path, "w", newline="") as file:
         table = csv.DictWriter(file, page["columns"])
         table.writeheader()
-        table.writerows(row | page["constant"] for row in rows)
+        table.writerows(row | page["constant"] | {"accepted_label": row["label"]} for row in rows)
     return marks_in(rows)
 
 
@@ -233,3 +233,43 @@ def test_an_excerpt_that_was_accepted_after_the_table_was_written_corrects_it(
     save(page, {0}, "labels (1).csv")
     Path("labels (1).csv").write_text(Path("labels (1).csv").read_text().replace("shake", "twitch"))
     assert sorted(row["label"] for row in next_page()["rows"] if row["label"]) == [NONE, expected]
+
+
+def accept(page: Page, place: int, year: int) -> None:
+    page["excerpts"][place]["row"]["accepted_at"] = f"{year}-01-01T00:00:00.123Z"
+
+
+@pytest.mark.usefixtures("project")
+def test_a_table_that_was_only_touched_does_not_undo_a_correction() -> None:
+    page = next_page()
+    accept(page, 0, 2002)
+    save(page, {0}, "labels (1).csv")
+    Path("labels (1).csv").write_text(Path("labels (1).csv").read_text().replace("shake", "twitch"))
+    accept(page, 0, 2001)
+    save(page, {0}, "labels.csv")
+    start_run("labels.csv")
+    rows = {(row["label"], row["accepted_at"]) for row in next_page()["rows"] if row["label"]}
+    assert rows == {("twitch", "2002-01-01T00:00:00.123Z"), (NONE, "2002-01-01T00:00:00.123Z")}
+
+
+@pytest.mark.usefixtures("project")
+@pytest.mark.parametrize("has_next_round", [True, False])
+def test_edits_by_hand_count_in_a_folder_that_has_the_earlier_table(has_next_round: bool) -> None:
+    page = next_page()
+    for place in range(3):
+        accept(page, place, 2001 + place)
+    save(page, {0, 1, 2}, "labels.csv")
+    start_run("labels.csv")
+    table = Path("labels.csv")
+    Path("tabs").mkdir()
+    shutil.copy(table, "tabs/a.csv")
+    for label in ("twitch", ""):
+        table.write_text(table.read_text().replace(",shake,train,", f",{label},train,", 1))
+    if has_next_round:
+        save(next_page(), set(), "labels.csv")
+        assert table.read_text().count("2003-01-01T00:00:00.123Z") == 2
+        assert not list(Path().glob("joined*"))
+    shutil.copy(table, "tabs/b.csv")
+    start_run("tabs")
+    events = list_untrimmed(read_settings(RESULTS)).events
+    assert sorted(event.label for event in events if event.label != NONE) == ["shake", "twitch"]
