@@ -42,9 +42,8 @@ def finish(folder: Path, table: Path | None, **settings: object) -> list[Event]:
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    video = write_video(tmp_path / "rec/a.mp4", [0] * 10 * SECONDS)
-    for name in "bc":
-        video.with_stem(name).write_bytes(video.read_bytes())
+    for number, name in enumerate("abc"):  # copies of a test recording would not be trained on
+        write_video(tmp_path / f"rec/{name}.mp4", [number] * 10 * SECONDS)
     return tmp_path
 
 
