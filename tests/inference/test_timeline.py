@@ -25,6 +25,7 @@ from cocon.timelines.recordings.listing import annotated_time
 from tests.http_server import serving
 from tests.inference.project import CLASSES, write_video
 from tests.tables import read_csv
+from tests.timelines.annotations.test_round_trip import submit
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page
@@ -160,6 +161,14 @@ def results_of(video: Path, segments: list[Segment], begin: float = 0) -> Result
     return Results([Result(video.name, video, over_time=scores, segments=segments)], timeline=True)
 
 
+def checked(predictions: Path) -> Path:
+    """Edit a file as somebody would who has checked it, since unchanged predictions are no annotations."""
+    if predictions.suffix == ".json":
+        submit(predictions)
+    predictions.write_text(predictions.read_text() + "\n")
+    return predictions
+
+
 def test_overlapping_segments_and_point_events_are_written_and_summed_up(tmp_path: Path) -> None:
     segments = [Segment(2, 5, "a", 1), Segment(3, 3, "b", 1), Segment(5, 7, None, 1), Segment(7, 8, "a", 1)]
     results = results_of(tmp_path / "v.mp4", segments, begin=1)
@@ -179,7 +188,7 @@ def test_overlapping_segments_and_point_events_are_written_and_summed_up(tmp_pat
 def test_a_timeline_of_a_range_is_read_back_as_annotations(suffix: str, tmp_path: Path) -> None:
     video = write_video(tmp_path / "videos" / "v.mp4", [0] * 90)
     results_of(video, [Segment(2, 5, "a", 1), Segment(3, 4, "b", 1)], begin=2).save(tmp_path / f"a{suffix}")
-    read = read_annotations(tmp_path / f"a{suffix}", video.parent).annotations
+    read = read_annotations(checked(tmp_path / f"a{suffix}"), video.parent).annotations
     assert [(round(row.start), round(row.end), row.label) for row in read] == [
         (0, 2, ""),
         (2, 5, "a"),
@@ -289,5 +298,5 @@ def test_the_timeline_of_an_arena_is_read_back_as_that_arena_s(name: str, tmp_pa
     _, arena = videos_from([folder])
     (result,) = results_of(arena.path, [Segment(0, 1, None, 1), Segment(1, 3, "a", 1)])
     Results([replace(result, video=arena.id)], True).save(tmp_path / name)
-    (events,) = annotated_time(folder, tmp_path / name).values()
+    (events,) = annotated_time(folder, checked(tmp_path / name)).values()
     assert [event[:3] for event in events if event.label == "a"] == [("two", 1, 3)]

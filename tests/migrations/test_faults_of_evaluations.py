@@ -74,7 +74,7 @@ def test_what_has_no_weighted_classifier_stays() -> None:
 
 
 def test_an_audit_of_any_classifier() -> None:
-    assert "held-out videos" in reasons("audit.json", {"version": 3})
+    assert "checks of labels" in reasons("audit.json", {"version": 3})
     assert reasons("audit.json", {"version": 4, "evaluation": WEIGHTED}) == ""
     assert reasons("audit.json", {"version": 5, "evaluation": WEIGHTED | {"legacy_classifier": True}})
 

@@ -169,6 +169,7 @@ def test_triggers_that_are_meant_to_keep_a_training_do_not_replace_it(project: W
     assert refusal not in project.run("-n", *given(), "--rerun-triggers", "mtime", "params")
 
 
+@pytest.mark.slurm
 def test_on_a_cluster_it_stops_before_any_submission(
     project: Workflow, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):

@@ -4,7 +4,6 @@ from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
-import pandas as pd
 import pytest
 
 from cocon.datasets.inputs import listed_videos
@@ -18,6 +17,17 @@ from tests.datasets.labels.projects import fitted_on, new_project
 TABLE = Path("labels.csv")
 CLASSES = ["talk", "walk"]
 Entrance = Callable[[], list[Video]]
+
+
+class Frame:
+    """As much of a DataFrame as is read. Its columns need not have names."""
+
+    def __init__(self, rows: list[list[int]], columns: list[object]) -> None:
+        self.rows = rows
+        self.columns = columns
+
+    def __array__(self, *_: object, **__: object) -> np.ndarray:
+        return np.array(self.rows, object)
 
 
 @pytest.fixture(autouse=True)
@@ -153,10 +163,10 @@ def test_labels_are_separated_by_the_signs_of_other_keyboards(sign: str) -> None
 def test_the_columns_of_a_matrix_count_by_name_or_else_by_position(
     classes: list[str], titles: list[object], cells: list[str]
 ) -> None:
-    matrix = pd.DataFrame(np.array([[1, 0], [1, 1]]), columns=titles)
+    matrix = Frame([[1, 0], [1, 1]], titles)
     assert ModelReader(several=True, classes=classes).of_values(matrix, 2) == cells
 
 
 def test_a_matrix_of_other_classes_is_refused() -> None:
     with pytest.raises(ConfigError, match="no column is named after a class"):
-        ModelReader(several=True, classes=CLASSES).of_values(pd.DataFrame({"fall": [1], "slide": [0]}), 1)
+        ModelReader(several=True, classes=CLASSES).of_values(Frame([[1, 0]], ["fall", "slide"]), 1)
