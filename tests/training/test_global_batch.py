@@ -71,7 +71,7 @@ def test_a_step_is_that_of_four_processes(folder: Path, size: int, case: str) ->
 @pytest.mark.thorough
 def test_a_stopped_training_continues_with_more_processes(folder: Path, size: int) -> None:
     rows = result(folder, size)["rows"]
-    before_the_stop = read_log(next(folder.glob("stopped/state/*/log.jsonl")))
+    before_the_stop = read_log(folder / "stopped/out/log.running.jsonl")
     assert rows[:1] == before_the_stop, "the first epoch was not repeated: it has the same timings"
     for row, straight in zip(rows, result(folder, 1)["rows"], strict=True):
         assert row["step"] == straight["step"]

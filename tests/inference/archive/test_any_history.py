@@ -143,6 +143,11 @@ class Archive:
         of_files = self.replace_footage, self.replace_sensor, self.copy_video, self.change_ranges
         self.random.choice([*of_files, self.damage_kept_file, self.change_option, self.change_option])()
 
+    @property
+    def status(self) -> int:
+        """That of a whole run. No video has an embedding if a channel of the sensor is left out."""
+        return 2 if self.parts["task"].startswith("embed") and "=ignore" in self.parts["sensor"] else 0
+
     def run(self, output: str) -> int:
         words = " ".join(self.parts.values()).split()
         return cocon(*words, "--model", self._model, "--threads", 1, "--device", "cpu", "--output", output)
@@ -164,8 +169,9 @@ class Archive:
 
     def check(self) -> None:
         shutil.rmtree("first", ignore_errors=True)
-        assert self.run("out.csv") == self.run("first/out.csv") == 0, self.parts
-        assert Path("out.csv").read_bytes() == Path("first/out.csv").read_bytes(), self.parts
+        assert self.run("out.csv") == self.run("first/out.csv") == self.status, self.parts
+        if not self.status:
+            assert Path("out.csv").read_bytes() == Path("first/out.csv").read_bytes(), self.parts
 
 
 @pytest.fixture
@@ -191,7 +197,7 @@ def test_random_changes_and_stops(seed: int, paired_model: Path, monkeypatch: py
     archive.parts = {part: archive.random.choice(choices) for part, choices in CHOICES.items()}
     for _ in range(6):
         archive.change()
-        assert archive.run_and_stop(writes=archive.random.randint(1, 4)) in (0, 130)
+        assert archive.run_and_stop(writes=archive.random.randint(1, 4)) in (archive.status, 130)
         archive.change()
         archive.check()
 
