@@ -34,7 +34,7 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor, borrowed_torch
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.windows import Windows
-from cocon.migrations.corrections import corrected_answers
+from cocon.migrations.answers import corrected_answers
 from cocon.migrations.signals import has_unjoined_hands
 from cocon.models.network import build_network
 from cocon.models.tcn import Tcn

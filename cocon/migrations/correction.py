@@ -56,11 +56,8 @@ class Correction:
             release or a later one first opens it.
         reason: what was wrong, which the plan prints after the name of the result.
         touches: whether the fault has touched a result. The jobs that read the result follow by themselves.
-        touches_answers: whether it has touched the answers of the saved model with this ``model.json``, which
-            is given as stored. An archive then computes its kept results again.
     """
 
     release: str
     reason: str
     touches: Callable[[StoredResult], bool]
-    touches_answers: Callable[[Mapping[str, Any]], bool] = lambda model: False

@@ -10,7 +10,6 @@ from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
@@ -22,9 +21,8 @@ from cocon.datasets.own.observed import ObservedFiles
 from cocon.datasets.partners.cameras import offset_by_names, second_clip
 from cocon.datasets.precomputed import sampled_placements, with_precomputed
 from cocon.errors import CoConError, DatasetError, ShardError
-from cocon.migrations.correction import Correction, StoredResult, number
+from cocon.migrations.correction import Correction, StoredResult
 from cocon.migrations.readers_listing import project_of
-from cocon.migrations.signals import has_furniture, has_unjoined_hands
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
@@ -112,11 +110,6 @@ def _has_misread_skeletons(result: StoredResult) -> bool:
     return any(_has_other_samples(shard, name, files[name]) for name in skeletons)
 
 
-def _has_learned_misread_skeletons(model: Mapping[str, Any]) -> bool:
-    by_view = model.get("extraction", {})
-    return any(has_furniture(parameters) or has_unjoined_hands(parameters) for parameters in by_view.values())
-
-
 def _has_misread_signals(result: StoredResult) -> bool:
     """0.9.0 misread dates, animals and counters. Up to 0.12.0, a clip's file was always stretched over it."""
     if not (result.began_before("0.13.0") and (stored := _stored_signals(result))):
@@ -130,12 +123,6 @@ def _has_misread_signals(result: StoredResult) -> bool:
     return not has_skeletons_changed and any(
         _has_other_samples(shard, name, files[name]) for name in shard.videos if name in files
     )
-
-
-def _has_placed_files_wrongly(model: Mapping[str, Any]) -> bool:
-    views = model.get("observed", {}).values()
-    has_stretched = any(view["role"] == "view" and view.get("naming") is None for view in views)
-    return has_stretched or (bool(views) and _was_saved_before(model, "0.10.0"))
 
 
 def _has_misplaced_camera(result: StoredResult) -> bool:
@@ -230,10 +217,6 @@ def _without_preference(reading: Reading) -> Reading:
     return replace(reading, levels=(0, 1))
 
 
-def _has_read_first_series(model: Mapping[str, Any]) -> bool:
-    return model.get("table", {}).get("series") == "first" or _was_saved_before(model, "0.12.0")
-
-
 def _has_shifted_ranges(result: StoredResult) -> bool:
     """Up to 0.5.0, a table's times counted from the first picture, even if it began after the sound."""
     section = result.section
@@ -250,22 +233,16 @@ def _has_shifted_ranges(result: StoredResult) -> bool:
     return any(now and then and abs(now.start - then.start) > _SAME_TIME for now, then in spans)
 
 
-def _was_saved_before(model: Mapping[str, Any], release: str) -> bool:
-    return number(model.get("made_with", {}).get("cocon", "0")) < number(release)
-
-
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         _RELEASE,
         "its skeletons had furniture as an actor, or hands at the wrong depth",
         _has_misread_skeletons,
-        _has_learned_misread_skeletons,
     ),
     Correction(
         _RELEASE,
         "its tracks or channels were misread, or were paired or aligned wrongly with their videos",
         _has_misread_signals,
-        _has_placed_files_wrongly,
     ),
     Correction(_RELEASE, "its second videos were paired or aligned wrongly", _has_misplaced_camera),
     Correction(
@@ -275,7 +252,6 @@ CORRECTIONS: tuple[Correction, ...] = (
         _RELEASE,
         "it had another series or track than the one in colour, or its images in the wrong order",
         _has_other_pictures,
-        _has_read_first_series,
     ),
     Correction(
         _RELEASE,

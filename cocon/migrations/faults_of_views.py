@@ -62,10 +62,6 @@ def _has_lost_sampled_borders(result: StoredResult) -> bool:
     return has_sampled_borders(_recorded(result))
 
 
-def _cuts_sampled_borders(model: Mapping[str, Any]) -> bool:
-    return any(map(has_sampled_borders, model["extraction"].values()))
-
-
 def _of_pretrained(result: StoredResult) -> Mapping[str, Any]:
     """Return the parameters of a shard of embeddings as far as they are known; nothing for other results."""
     view = _view(result)
@@ -225,7 +221,6 @@ CORRECTIONS: tuple[Correction, ...] = (
         "0.20.0",
         "borders were judged on 12 frames of a video, which can cut off a person",
         _has_lost_sampled_borders,
-        touches_answers=_cuts_sampled_borders,
     ),
     Correction(
         "0.20.0",

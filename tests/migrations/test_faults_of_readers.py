@@ -14,6 +14,7 @@ from cocon.cli import main
 from cocon.config.load import load_settings
 from cocon.datasets.manifest import write_manifest
 from cocon.datasets.registry import listing_of
+from cocon.migrations.answers import corrected_answers
 from cocon.migrations.correction import StoredResult
 from cocon.migrations.faults_of_readers import CORRECTIONS
 from cocon.migrations.models import upgraded_model
@@ -178,10 +179,6 @@ def test_times_were_counted_from_the_first_picture(delay: int) -> None:
         assert ("first picture" in reasons(replace(result, name=name))) == bool(delay)
 
 
-def changed_answers(model: dict[str, Any]) -> list[str]:
-    return [correction.reason for correction in CORRECTIONS if correction.touches_answers(model)]
-
-
 @pytest.mark.parametrize(
     ("release", "dataset", "count"),
     [("0.9.0", "clips", 1), ("0.12.0", "clips", 0), ("0.12.0", "paired", 1), ("0.19.0", "paired", 0)],
@@ -189,7 +186,7 @@ def changed_answers(model: dict[str, Any]) -> list[str]:
 def test_which_stored_models_may_answer_differently(release: str, dataset: str, count: int) -> None:
     folder = unpacked(release, Path("project"))
     model = json.loads((folder / "results" / dataset / "model/model.json").read_text())
-    assert len(changed_answers(model)) == count
+    assert len(corrected_answers(model)) == count
 
 
 @pytest.mark.parametrize(
@@ -203,5 +200,5 @@ def test_a_model_of_hands_at_the_wrong_depth(options: list[Any], is_touched: boo
         "made_with": {"cocon": "0.19.0"},
         "extraction": {"signs.signal": {"layout": layout, "options": options}},
     }
-    assert bool(changed_answers(model)) == is_touched
+    assert bool(corrected_answers(model)) == is_touched
     assert upgraded_model(model)["misread"] == ["signs.signal"] * is_touched

@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 from cocon.inference.in_memory import write_losslessly
+from cocon.migrations.answers import corrected_answers
 from cocon.migrations.correction import StoredResult
-from cocon.migrations.corrections import corrected_answers
 from cocon.migrations.faults_of_views import CORRECTIONS
 from cocon.shards import ShardWriter
 from cocon.shards.format import Codec
@@ -73,10 +73,9 @@ def test_a_shard_that_is_elsewhere_is_judged_by_its_record() -> None:
 
 
 def test_only_sampled_borders_change_the_answers_of_a_model() -> None:
-    assert corrected_answers({"extraction": {"rgb": {"cut_borders": True}}})
+    assert "borders" in corrected_answers({"extraction": {"rgb": {"cut_borders": True}}})
     unchanged = {"rgb": {"cut_borders": True, "legacy_borders": False}, "dinov2": {"precision": "int8"}}
-    touched = [correction.touches_answers({"extraction": unchanged}) for correction in CORRECTIONS]
-    assert not any(touched)
+    assert not corrected_answers({"extraction": unchanged, "made_with": {"cocon": "0.19.0"}})
 
 
 @pytest.mark.parametrize(

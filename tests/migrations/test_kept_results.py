@@ -17,7 +17,6 @@ from cocon.cli import main
 from cocon.datasets.manifest import Video
 from cocon.files.checked import read_npz
 from cocon.inference.archive.kept import KeptResults
-from cocon.migrations.correction import Correction
 from tests.releases.archives import unpacked
 
 CLIPS = "--model results/clips/model --output"
@@ -40,7 +39,6 @@ def projects(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(unpacked("0.19.0", tmp_path))
     with tarfile.open(Path(__file__).with_name("kept_results.tar.xz")) as archive:
         archive.extractall(filter="data")
-    monkeypatch.setattr("cocon.migrations.corrections.CORRECTIONS", ())
 
 
 @pytest.fixture(autouse=True)
@@ -83,8 +81,7 @@ def test_a_changed_file_and_a_damaged_result_are_computed_again(pending: list[st
 
 
 def test_a_correction_reaches_them(pending: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    correction = Correction("0.20.0", "it was wrong", lambda result: False, lambda model: True)
-    monkeypatch.setattr("cocon.migrations.corrections.CORRECTIONS", (correction,))
+    monkeypatch.setattr("cocon.migrations.answers._TOUCHES", {"wrong": lambda model: True})
     main(FRAMES.split())
     assert pending == ["kept/frames/a"]
 

@@ -45,7 +45,7 @@ from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
-from cocon.migrations.corrections import corrected_answers
+from cocon.migrations.answers import corrected_answers
 from cocon.migrations.event_classifiers import read_classifier
 from cocon.registry.views import MOBILENET, view_named
 from cocon.text.words import counted

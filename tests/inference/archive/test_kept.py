@@ -21,7 +21,6 @@ from cocon.inference.saved_model.load import Model
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk
 from cocon.inference.views.windows import Windows
-from cocon.migrations.correction import Correction
 from cocon.video import Span
 from tests.inference.archive.edits import damage, overwrite
 from tests.inference.project import Project, cocon, write_video
@@ -134,10 +133,10 @@ def test_damaged_and_deleted_results_are_computed_again(command: str, computed: 
 def test_a_correction_of_the_model_computes_all_again(
     command: str, computed: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    of_flow = Correction("0.20.0", "flow", lambda result: False, lambda model: "flow" in model["views"])
-    of_rgb = Correction("0.20.0", "rgb", lambda result: False, lambda model: "rgb" in model["views"])
-    for corrections, count in [((), 4), ((of_flow,), 4), ((of_flow, of_rgb), 8), ((of_flow, of_rgb), 8)]:
-        monkeypatch.setattr("cocon.migrations.corrections.CORRECTIONS", corrections)
+    of_flow = {"flow": lambda model: "flow" in model["views"]}
+    of_both = of_flow | {"rgb": lambda model: "rgb" in model["views"]}
+    for corrections, count in [({}, 4), (of_flow, 4), (of_both, 8), (of_both, 8)]:
+        monkeypatch.setattr("cocon.migrations.answers._TOUCHES", corrections)
         assert cocon(*command.split()) == 0
         assert len(computed) == count
 
