@@ -314,7 +314,7 @@ def _check_is_table(source: Path, parsed: _ParsedFiles, columns: Columns) -> Non
     if source.is_dir() and parsed.refused and all(isinstance(e, NoTimesError) for e in parsed.refused):
         raise DatasetError(
             f"the tables in {source} have no times, and a folder of tables is only for events in recordings",
-            "for clips, give --table one file; to join saved tables, put them into the working folder, and "
+            "for clips, give a single table; to join saved tables, put them into the working folder, and "
             "`cocon suggest results/NAME --output all.csv` writes one. For recordings, add start and end",
         )
     if parsed.refused:
