@@ -93,7 +93,11 @@ class Audit:
     @property
     def copies(self) -> dict[str, list[str]]:
         """The test videos that are copies of training videos, by the splits that have any."""
-        return {split: list(found.copies) for split, found in self.duplicates.items() if found.copies}
+        return {
+            split: list(duplicates.copies)
+            for split, duplicates in self.duplicates.items()
+            if duplicates.copies
+        }
 
 
 def without_advice(note: str) -> str:

@@ -226,8 +226,8 @@ def hits_in(scores: Mapping[str, np.ndarray], nearest: int = 1) -> np.ndarray:
     In a retrieval, one of so many ``nearest`` videos has to be of its class.
     """
     if "neighbours" in scores:
-        found_NK = scores["gallery_labels"][scores["neighbours"][:, :nearest]]
-        return np.asarray((found_NK == scores["labels"][:, None]).any(1))
+        labels_NK = scores["gallery_labels"][scores["neighbours"][:, :nearest]]
+        return np.asarray((labels_NK == scores["labels"][:, None]).any(1))
     return np.asarray(scores["probabilities"].argmax(1) == scores["labels"])
 
 

@@ -48,7 +48,7 @@ def read_with_saved_labels(results: Path, output: Path | None) -> tuple[list[Vid
     manifest = results / "manifest.csv"
     videos = read_manifest(manifest)
     settings = read_settings(results)
-    own = settings.table if settings else None
+    project_table = settings.table if settings else None
     rows = LabelTable.of(videos, []).rows.values()
     by_clip = {_clip_of(row): video for row, video in zip(rows, videos, strict=True)}
     columns = {column for row in rows for column in row}
@@ -59,11 +59,11 @@ def read_with_saved_labels(results: Path, output: Path | None) -> tuple[list[Vid
 
     answers: list[_Answer] = []
     answered_in_own: set[str] = set()
-    for path in _tables_around(results, own, output):
+    for path in _tables_around(results, project_table, output):
         saved = _read_rows(path, columns)
         known = [(by_clip[_clip_of(row)], row) for row in saved if _clip_of(row) in by_clip]
         is_new = path.stat().st_mtime > ran
-        is_own = own is not None and own.exists() and path.samefile(own)
+        is_own = project_table is not None and project_table.exists() and path.samefile(project_table)
         # Without the videos, a run cannot read the project's table.
         if settings and is_own and (settings.videos.is_dir() or not is_new):
             listed_now = list_videos(settings) if is_new else videos
@@ -108,8 +108,8 @@ def _clip_of(row: Mapping[str, str]) -> tuple[str, ...]:
 def _read_rows(path: Path, columns: set[str]) -> list[Row]:
     """Return the rows of a file, if it is a table that names its project or has exactly these columns."""
     with suppress(DatasetError, OSError), open_table(path, {"video": [], "label": []}) as table:
-        found = set(table.columns)
-        if found >= {"video", "label", PROJECT} or found - {ACCEPTED_AT} == columns:
+        names = set(table.columns)
+        if names >= {"video", "label", PROJECT} or names - {ACCEPTED_AT} == columns:
             return [row for _, row in rows_of(table, literal=False)]
     return []
 

@@ -67,14 +67,14 @@ def partitions() -> dict[str, Partition]:
         rows = ask("sinfo", "--noheader", "--format=%P|%l").splitlines()
     except CoConError:
         return {}
-    found = {}
+    by_name = {}
     for row in rows:
         name, _, limit = row.partition("|")
         partition = Partition(name.removesuffix("*"), _minutes_of(limit))
-        found[partition.name] = partition
+        by_name[partition.name] = partition
         if name.endswith("*"):
-            found[DEFAULT_PARTITION] = partition
-    return found
+            by_name[DEFAULT_PARTITION] = partition
+    return by_name
 
 
 def _minutes_of(limit: str) -> float:

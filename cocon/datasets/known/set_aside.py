@@ -79,9 +79,9 @@ def _recognised(settings: FolderDataset, known: KnownFiles, rows: Sequence[Video
     recognised = {name: by_id[name] for name in map(whole_id, rows) if name in by_id}
     if known.last:
         footage = {name: Footage.of(location) for name, location in others.items()}
-        found = known.at(settings.videos, (one.files[0] for one in footage.values()))
+        files_by_path = known.at(settings.videos, (one.files[0] for one in footage.values()))
         for name, one in footage.items():
-            file = found.get(one.files[0])
+            file = files_by_path.get(one.files[0])
             is_copy = file and file.id in recognised and one.is_file
             if file and not is_copy:
                 recognised[name] = file

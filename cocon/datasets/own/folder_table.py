@@ -120,8 +120,10 @@ class FolderTable:
         except (DatasetError, OSError):
             return self
         roles = [cells.pop("split", None) for cells in written]
-        own = [{column: cells[column] for column in cells if column != "split"} for cells in self._cells()]
-        if self.split_by_table or written != own or not set(roles) <= {TRAIN, TEST, UNUSED}:
+        generated = [
+            {column: cells[column] for column in cells if column != "split"} for cells in self._cells()
+        ]
+        if self.split_by_table or written != generated or not set(roles) <= {TRAIN, TEST, UNUSED}:
             return self
         rows = (replace(row, split=role or UNUSED) for row, role in zip(self.rows, roles, strict=True))
         return replace(self, rows=tuple(rows))

@@ -451,29 +451,32 @@ class _Merge:
             if clip.roles != {UNUSED}:
                 members[group].append(clip)
         divided = {
-            group: own
-            for group, own in members.items()
-            if {TRAIN, TEST} <= {clip.split for clip in own} and all(clip.has_dealt_split for clip in own)
+            group: in_group
+            for group, in_group in members.items()
+            if {TRAIN, TEST} <= {clip.split for clip in in_group}
+            and all(clip.has_dealt_split for clip in in_group)
         }
         if not divided:
             return
-        sides = {group: _side_of(own, new_paths) for group, own in divided.items()}
+        sides = {group: _side_of(in_group, new_paths) for group, in_group in divided.items()}
         settled: list[SplitClip] = []
         undecided: list[SplitClip] = []
-        for group, own in members.items():
-            for member in map(_Clip.as_split_clip, own):
+        for group, in_group in members.items():
+            for member in map(_Clip.as_split_clip, in_group):
                 if side := sides.get(group, member.role):
                     settled.append(replace(member, role=side))
                 else:
                     undecided.append(replace(member, role=TRAIN, group=group))
         mostly_tested = {
-            group for group, own in divided.items() if 2 * sum(clip.split == TEST for clip in own) > len(own)
+            group
+            for group, in_group in divided.items()
+            if 2 * sum(clip.split == TEST for clip in in_group) > len(in_group)
         }
         tested = groups_to_test(undecided, undecided, settled, mostly_tested)
         moved = []
-        for group, own in divided.items():
+        for group, in_group in divided.items():
             side = sides[group] or (TEST if group in tested else TRAIN)
-            for clip in (clip for clip in own if clip.split != side):
+            for clip in (clip for clip in in_group if clip.split != side):
                 clip.take_side(side)
                 if clip.file.video not in new_paths:
                     moved.append(clip.file.video)

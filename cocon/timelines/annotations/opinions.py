@@ -59,7 +59,9 @@ def _check_one_opinion(exports: Sequence[Export]) -> None:
             if TABLE in (exports[file].form, exports[other_file].form) and not (
                 one[0].observer or other[0].observer
             ):
-                one, other = _without_copies(one, other), _without_copies(other, one)
+                rest_of_one = _without_copies(one, other)
+                other = _without_copies(other, one)
+                one = rest_of_one
             if not _collide(one, other):
                 continue
             who = f", by '{other_coder}' and by '{coder}'" if file == other_file else ""

@@ -71,10 +71,10 @@ def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
     settings = read_settings(results)
     table = settings.table if settings else None
     folders = [Path(), results.absolute().parent.parent, *([output.parent] if output else [])]
-    own = _read_own(table, recordings)
-    tables, last_state = _read_saved(_other_tables(table, folders), own, recordings, results)
+    of_project = _read_own(table, recordings)
+    tables, last_state = _read_saved(_other_tables(table, folders), of_project, recordings, results)
     others = {path: saved.events for path, saved in tables.items()}
-    recordings = _corrected(recordings, tables, _last_times(own), _written_at(table, results))
+    recordings = _corrected(recordings, tables, _last_times(of_project), _written_at(table, results))
     joined = _joined(recordings, [*others.values(), last_state])
     # Elsewhere the project's table is unknown, and so is whether it has lost anything.
     if settings:
@@ -86,7 +86,7 @@ def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
         if added := _lacking(recordings.events, events):
             name = printable(str(path))
             log.info("%s adds %s of marked time; move it away to leave that out", name, _duration(added))
-    return replace(joined, answered=_answered(joined, _last_times([*own, *tables.values()])))
+    return replace(joined, answered=_answered(joined, _last_times([*of_project, *tables.values()])))
 
 
 def warn_of_unused_marks(results: Path, settings: FolderDataset, *, dry_run: bool) -> None:
@@ -134,8 +134,8 @@ def _other_tables(table: Path | None, folders: Sequence[Path]) -> list[Path]:
         # This may be the folder of downloads, whose older tables are of other projects.
         paths += [path for path in _tables_in(table.parent) if path.stat().st_mtime > table.stat().st_mtime]
     distinct = {path.resolve(): path for path in reversed(paths)}
-    for own in annotation_files(table) if table else ():
-        distinct.pop(own.resolve(), None)
+    for project_file in annotation_files(table) if table else ():
+        distinct.pop(project_file.resolve(), None)
     return sorted(distinct.values(), key=lambda path: (-path.stat().st_mtime, path))
 
 
@@ -352,9 +352,9 @@ def _note_state(
     results: Path, recordings: Recordings, table: Path | None, others: dict[Path, list[Event]]
 ) -> None:
     """Keep the marks that the user's saved tables have now, unless they are those of the last state."""
-    own = recordings if _is_from_page(table) else replace(recordings, events=[])
+    from_pages = recordings if _is_from_page(table) else replace(recordings, events=[])
     users_tables = [events for path, events in others.items() if not path.name.startswith(_JOINED)]
-    events = _joined(own, users_tables).events
+    events = _joined(from_pages, users_tables).events
     if events != _last_state(results):
         number = 1 + max((int(path.stem) for path in _states(results)), default=0)
         write_events(results / _STATES / f"{number:04d}.csv", events)

@@ -428,12 +428,12 @@ class VideoLists:
         seen = {}
         for split in self.splits(dataset):
             tested = videos_of(videos, split, TEST, labelled=True)
-            found = self._relatives(dataset, dataset).among(tested, videos_of(videos, split, TRAIN))
+            relatives = self._relatives(dataset, dataset).among(tested, videos_of(videos, split, TRAIN))
             with contextlib.suppress(DatasetError):  # encoders can be evaluated without their videos
                 if pretrained:
                     learned = self._pretrained_for(dataset, split)
-                    found += self._relatives(dataset, source).among(tested, learned)
-            seen[split] = {video.id for video in found}
+                    relatives += self._relatives(dataset, source).among(tested, learned)
+            seen[split] = {video.id for video in relatives}
         return seen
 
     def seen(self, dataset: str) -> dict[str, tuple[int, int]]:
