@@ -39,7 +39,6 @@ class Records:
 
     Attributes:
         upgrade: is called with the name of a data set before any of its records is read.
-        upgraded: the data sets whose records were changed by ``upgrade``.
         repeats_edited_code: whether an edit of the source code is a reason to repeat a job.
         excused_changes: returns the entries that differ from a job's record, but too little to repeat it.
     """
@@ -47,7 +46,6 @@ class Records:
     def __init__(self, root: Path) -> None:
         self.root = root
         self.upgrade: Callable[[str], None] = lambda dataset: None
-        self.upgraded: set[str] = set()
         self._opened: set[str] = set()
         self._adopted: set[str] = set()
         self._defaults = defaults_of()
@@ -165,11 +163,14 @@ class Records:
 
     def adopt(self, result: str, record: Mapping[str, Any]) -> None:
         """Give a result its record in today's form, in memory."""
-        dataset = result.partition("/")[0]
-        self.upgraded.add(dataset)
-        self._opened.add(dataset)
+        self._opened.add(result.partition("/")[0])
         self._adopted.add(result)
         self.note([result], record)
+
+    @property
+    def upgraded(self) -> set[str]:
+        """The data sets whose records were changed by ``upgrade``."""
+        return {result.partition("/")[0] for result in self._adopted}
 
     def has_notes_on(self, job: Job) -> bool:
         """Return whether :meth:`save` would write the record of a job."""
