@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../workflow/schemas/config.schema.json
-# Our recipe on the paper's views, clips and networks, for as many epochs. config.yaml includes this file.
+# Our recipe on the paper's views and networks, for as many epochs. config.yaml includes this file.
 # Command:   snakemake --cores 8 eval_hmdb51_improved, or eval_ucf101_improved
 #            The same in miniature: add --configfile config/miniature.yaml
 # Hardware:  that of the paper's run, whose shards it reads; we have run it only in miniature
@@ -11,6 +11,9 @@ datasets:
 recipes:
   # Only what differs from the recipe of the dataset under based_on.
   improved:
+    clip:
+      framing: persons                  # crops follow the persons, so that every view needs the poses
+      pooling: temporal                 # features include their standard deviation and trend over time
     pretraining:
       stage2: {learning_rate: 5.0e-3}   # cmc_sync has no stage 1, and trains for the epochs of both stages
       optimiser: muon

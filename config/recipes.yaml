@@ -221,7 +221,7 @@ recipes:
       as_displayed: true
       flow:
         reference_fps: 30
-    clip: {frames_per_block: 3}
+    clip: {frames_per_block: 3, framing: persons, pooling: temporal}
     pretraining:
       stage1: {steps: 4000, batch_size: 32}
       stage2: {steps: 20000, batch_size: 32, learning_rate: 5.0e-3}

@@ -110,10 +110,15 @@ def _stored_for(config: Config, dataset: str) -> Document | None:
     """Return the stored defaults of a data set. A new one takes those of the shards or encoders it reads."""
     if has_new_defaults(dataset):
         return None
-    for name in (dataset, config.owner_of_shards(dataset), config.trained_on(dataset)):
-        if stored := opened_defaults(config.results / name, config, name):
-            return stored
-    return None
+    if stored := opened_defaults(config.results / dataset, config, dataset):
+        return stored
+    of_shards, of_encoders = (
+        opened_defaults(config.results / name, config, name)
+        for name in (config.owner_of_shards(dataset), config.trained_on(dataset))
+    )
+    if of_shards and of_encoders:
+        return of_shards | {"recipes": of_encoders["recipes"] | of_shards["recipes"]}
+    return of_shards or of_encoders
 
 
 def _recipe_names(config: Config, dataset: str) -> list[str]:

@@ -160,5 +160,7 @@ def _was_read_alone(config: Config, dataset: str, recipes: Document) -> bool:
 
 
 def _reads(config: Config, reader: str, dataset: str) -> bool:
-    """Return whether a data set reads the shards or the encoders of another."""
+    """Return whether the recipe of a data set must fit the shards or the encoders of another."""
+    if config.datasets[reader].based_on:  # the recipe of its base fits the shards
+        return dataset == config.trained_on(reader)
     return dataset in (config.owner_of_shards(reader), config.trained_on(reader))

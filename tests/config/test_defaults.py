@@ -107,6 +107,19 @@ def test_a_new_data_set_takes_the_defaults_of_the_encoders_that_it_reads() -> No
     assert config.recipe_of("kinetics400").clip.stride == 3
 
 
+def test_our_recipe_frames_the_persons_unless_its_encoders_have_learned_otherwise() -> None:
+    def framings() -> list[str]:
+        config = load_settings()
+        return [config.recipe_of(name).clip.framing for name in ("ucf101_improved", "hmdb51_improved")]
+
+    begin_with(Path("results/ucf101"), "0.19.0")
+    begin_with(Path("results/hmdb51"), "0.19.0")
+    assert framings() == ["persons", "persons"]
+    begin_with(Path("results/ucf101_improved"), "0.19.0")
+    assert framings() == ["centre", "centre"]
+    assert load_settings().recipe_of("hmdb51").clip.framing == "centre"
+
+
 @pytest.mark.parametrize("text", ["", "[", "release: new", "corrected_up_to: 1.0.0", "- 1"])
 def test_a_damaged_file_stops_only_its_data_set(text: str) -> None:
     RESULTS.mkdir(parents=True)

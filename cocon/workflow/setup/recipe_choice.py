@@ -38,7 +38,9 @@ def without_persons(config: Config, name: str, recipe: str, videos: Sequence[Vid
         # Nothing is cropped, and flow shows what moves.
         return reason, {"datasets": {name: {"views": [view for view in views if view != "mask"] or views}}}
     keys: dict[str, Any] = {"extraction": {"mask": {"backend": "motion"}}}
-    if usual.clip.framing == "persons":
+    if recipe == OF_MANY_CLIPS:  # its crops and its pooling were only tried on persons
+        keys["clip"] = {"framing": "centre", "pooling": "plain"}
+    elif usual.clip.framing == "persons":
         keys = merged(keys, keys_of_crops(usual, videos, ("rgb", "flow", "mask")))
         keys["clip"] = {"framing": "mask"}
     return reason, {"datasets": {name: {"views": views}}, "recipes": {recipe: keys}}

@@ -127,3 +127,10 @@ def test_the_decision_is_written_into_the_settings(animal: Path, tmp_path: Path)
     start_project(configured(), "x", animal.parent, file, print, published_models=(), subjects="other")
     config = load_config(PROGRAM / "config.yaml", file)
     assert (config.views_of("x"), config.recipe_of("x").clip.follows) == (["rgb", "flow", "mask"], "mask")
+
+
+def test_the_large_recipe_frames_only_persons(animal: Path) -> None:
+    usual = {"datasets": {"x": {"kind": "folder", "recipe": "large", "shards": 1, "videos": "videos"}}}
+    _, settings = without_persons(configured(), "x", "large", [Video("a", animal, "", "", {})])
+    clips = [configured(**keys).recipe_of("x").clip for keys in (usual, merged(usual, settings))]
+    assert [(clip.framing, clip.pooling) for clip in clips] == [("persons", "temporal"), ("centre", "plain")]
