@@ -10,12 +10,12 @@ from cocon.files.checked import reading
 from cocon.files.weights import resolve
 from cocon.models.encoder import EncoderNetwork
 from cocon.models.layers import Conv7x7
+from cocon.models.tensor_names import TORCHVISION, TORCHVISION_HEADS
 from cocon.registry.views import VIEWS
 
 #: the normalisation that these weights were trained with
 _MEAN = (0.43216, 0.394666, 0.37645)
 _STD = (0.22803, 0.22145, 0.216989)
-_EPSILON = {"s3d": 1e-3}  # of batch norm, where it is not torch's default
 
 
 def load_published(encoder: EncoderNetwork, name: str) -> None:
@@ -31,34 +31,18 @@ def load_published(encoder: EncoderNetwork, name: str) -> None:
 
 
 def load_torchvision(encoder: EncoderNetwork, theirs: Mapping[str, Tensor], name: str) -> None:
-    """Take over the weights of torchvision's model, whatever their order in the file.
+    """Take over the weights of torchvision's model, without its classifier.
 
     Args:
         encoder: receives the weights.
-        theirs: torchvision's state dict. Its names differ from ours, but sort in the order of our layers.
+        theirs: torchvision's state dict.
         name: the name of the encoder.
 
     Raises:
         ValueError: the weights are of another model.
     """
-    ours = encoder.state_dict()
-    numbered = [layer for layer in _layers(theirs) if layer.partition(".")[0] not in ("fc", "classifier")]
-    numbered.sort(key=lambda layer: (not layer.startswith("stem"), [p.zfill(3) for p in layer.split(".")]))
-    their_layer = dict(zip(_layers(ours), numbered, strict=True))
-    epsilon_difference = _EPSILON.get(name, 1e-5) - 1e-5
-    state = {}
-    for key, tensor in ours.items():
-        layer, _, kind = key.rpartition(".")
-        value = theirs.get(f"{their_layer[layer]}.{kind}")
-        if value is None or tensor.numel() != value.numel():
-            raise ValueError(f"'{their_layer[layer]}.{kind}' is missing or has another size")
-        # 1x1 and per-frame convolutions have fewer dimensions here.
-        state[key] = value.reshape(tensor.shape) + (epsilon_difference if kind == "running_var" else 0)
-    encoder.load_state_dict(state)
-
-
-def _layers(state: Mapping[str, Tensor]) -> list[str]:
-    return list(dict.fromkeys(key.rpartition(".")[0] for key in state))
+    backbone = {key: tensor for key, tensor in theirs.items() if not key.startswith(TORCHVISION_HEADS)}
+    TORCHVISION[name].load(encoder, backbone)
 
 
 @torch.no_grad()

@@ -11,6 +11,7 @@ from cocon.errors import AssetError
 from cocon.files import weights
 from cocon.models.encoder import EncoderNetwork, build_encoder
 from cocon.models.published import _MEAN, _STD, adapt_input, load_torchvision
+from cocon.models.tensor_names import TORCHVISION
 from cocon.registry.views import VIEWS
 from cocon.training.initialise import initial_network
 
@@ -63,11 +64,9 @@ def test_the_normalisation_is_that_of_the_weights() -> None:
 
 def test_only_rgb_starts_from_them(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     file = tmp_path / "s3d.pth"
-    state = encoder_of("s3d").state_dict()
-    layers = list(dict.fromkeys(key.rpartition(".")[0] for key in state))
-    numbered = {"features.{}.{}".format(layers.index(key.rpartition(".")[0]), key.split(".")[-1]): value
-                for key, value in reversed(state.items())}  # fmt: skip
-    torch.save(numbered, file)
+    published = encoder_of("s3d")
+    state = published.state_dict()
+    torch.save(TORCHVISION["s3d"].their_state(published), file)
     monkeypatch.setattr("cocon.models.published.resolve", lambda name: {"s3d": file}[name])
     chosen = Network(encoder="s3d", width=64, features=1024, weights="kinetics400")
     plain = chosen.model_copy(update={"weights": "random"})
