@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from statistics import mean
 
 from cocon.errors import DatasetError
@@ -74,6 +74,7 @@ class Comparison:
         dataset: the data set whose run has the reference; empty: this run has it.
         accuracies: those of rgb and of all encoders, in each protocol that both have.
         agreements: how well the views of the reference and of the pretraining agree on related classes.
+        untrained: the same accuracies of the two runs' untrained encoders, if these differ.
     """
 
     pretraining: str
@@ -81,19 +82,31 @@ class Comparison:
     dataset: str = ""
     accuracies: list[ComparedAccuracy] = field(default_factory=list)
     agreements: tuple[float, float] | None = None
+    untrained: list[ComparedAccuracy] = field(default_factory=list)
 
     @property
     def title(self) -> str:
         """The heading of the table, which says what the reference is."""
         if self.dataset:
-            return f"Beside eval_{self.dataset}, on the same frames"
+            return f"Beside eval_{self.dataset}, another recipe on the same frames"
         return f"Beside {CPC}, in which every view learns alone, with the same budget"
 
     def table(self) -> list[list[str]]:
         """Return the headings, and a row of text for each accuracy."""
         reference, pretraining = self._names
         headings = ["%", reference, pretraining, "difference", "paired 95 % interval"]
-        return [headings, *(accuracy.texts() for accuracy in self.accuracies)]
+        untrained = [replace(accuracy, title=f"{accuracy.title}, untrained") for accuracy in self.untrained]
+        return [headings, *(accuracy.texts() for accuracy in (*self.accuracies, *untrained))]
+
+    @property
+    def on_untrained(self) -> str:
+        """The sentence that keeps a reader from crediting the whole difference to the loss, or ""."""
+        if not self.untrained:
+            return ""
+        return (
+            "The recipes differ in more than their pretraining. The rows of untrained encoders show what "
+            "the rest, such as the crops and the pooling, gives by itself."
+        )
 
     @property
     def on_classes(self) -> str:
@@ -109,8 +122,8 @@ class Comparison:
 
     @property
     def _names(self) -> tuple[str, str]:
-        if self.reference == self.pretraining:
-            return self.dataset, "this run"
+        if self.dataset:  # the names of the losses alone would claim the difference for them
+            return f"{self.dataset} ({self.reference})", f"this run ({self.pretraining})"
         return self.reference, self.pretraining
 
 

@@ -122,6 +122,7 @@ class Setting(Section):
     differences: tuple[str, ...] | None = Field(
         None, description="a line for each difference from the paper's experiment; null: not known"
     )
+    framed_by: str = Field("", description="the view that places the crops of all views; empty: none does")
     is_part: bool = Field(False, description="whether only some chosen classes were tested")
     other_classes: int = Field(
         0, description="number of the tested classes if they are not the published ones; otherwise 0"

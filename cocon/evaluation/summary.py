@@ -37,6 +37,7 @@ from cocon.migrations.evaluations import upgraded_summary
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
+from cocon.registry.views import PHOTOGRAPH
 
 _HINT_IF_MISSING = "run the evaluation first"
 _HINT_IF_DAMAGED = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
@@ -184,10 +185,23 @@ class Summary:
 
     @property
     def training_data(self) -> list[str]:
-        """Sentences on what pretrained models were trained on, and on test videos in our pretraining."""
+        """Sentences on what the models were trained on and what they need, and on seen test videos."""
         views = ordered("view", (row.task.view for row in self.results if is_published(row.task.view)))
-        sentences = [*(published_model(view).trained_on for view in views), self.trunk_note, self.seen_note]
+        sentences = [published_model(view).trained_on for view in views]
+        sentences += [self.framing_note, self.trunk_note, self.seen_note]
         return list(filter(None, sentences))
+
+    @property
+    def framing_note(self) -> str:
+        """The sentence that the row of rgb is not RGB alone, if another view places its crops."""
+        if not self.setting or not self.setting.framed_by:
+            return ""
+        if all(row.task.view != PHOTOGRAPH for row in self.results):
+            return ""
+        return (
+            f"All encoders, untrained ones too, see crops that follow the view {self.setting.framed_by}, "
+            f"so the figures of {PHOTOGRAPH} need that view as well."
+        )
 
     @property
     def trunk_note(self) -> str:

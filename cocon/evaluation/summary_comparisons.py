@@ -49,7 +49,13 @@ def with_comparisons(
             row.task: other.gate.scores(_scores_in(beside.parent, row.task), row.task.split)
             for row in other.results
         }
-        comparisons.append(compare_encoders(ours, _encoders(other, their_scores), groups, beside.parent.name))
+        comparison = compare_encoders(ours, _encoders(other, their_scores), groups, beside.parent.name)
+        untrained = compare_encoders(
+            _encoders(summary, scores, RANDOM), _encoders(other, their_scores, RANDOM), groups
+        ).accuracies
+        if ours.pretraining != RANDOM and any(accuracy.paired.difference for accuracy in untrained):
+            comparison = replace(comparison, untrained=untrained)
+        comparisons.append(comparison)
     return replace(summary, comparisons=[comparison for comparison in comparisons if comparison.accuracies])
 
 

@@ -65,7 +65,8 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
 
 def _format_comparison(comparison: Comparison, width: int) -> str:
     title = wrapped([f"{comparison.title}:"], width)
-    parts = [title, in_blocks(comparison.table(), width), wrapped([comparison.on_classes], width)]
+    remarks = wrapped([comparison.on_untrained, comparison.on_classes], width)
+    parts = [title, in_blocks(comparison.table(), width), remarks]
     return "\n".join(filter(None, parts))
 
 

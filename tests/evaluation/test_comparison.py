@@ -1,5 +1,6 @@
 """What a summary says of its pretraining beside CPC, and beside another run."""
 
+import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -90,9 +91,9 @@ def test_another_run_is_paired_by_its_scores(tmp_path: Path) -> None:
     beside = ("--beside", tmp_path / "paper" / "summary.json")
     summarised(tmp_path / "ours", {"cmc_sync": (A_NEAR_B, C_NEAR_D)}, *beside)
     [comparison] = read_summary(tmp_path / "ours" / "summary.json").comparisons
-    assert comparison.title == "Beside eval_paper, on the same frames"
+    assert comparison.title == "Beside eval_paper, another recipe on the same frames"
     assert [row[:4] for row in comparison.table()] == [
-        ["%", "cocon", "cmc_sync", "difference"],
+        ["%", "paper (cocon)", "this run (cmc_sync)", "difference"],
         ["Linear probe, top-1, rgb", "50.0", "100.0", "+50.0"],
         ["Linear probe, top-1, all views", "50.0", "100.0", "+50.0"],
     ]
@@ -102,6 +103,23 @@ def test_another_run_is_paired_by_its_scores(tmp_path: Path) -> None:
     summarised(tmp_path / "ours", {"cmc_sync": (A_NEAR_B, C_NEAR_D)}, *beside)
     [comparison] = read_summary(tmp_path / "ours" / "summary.json").comparisons
     assert [compared.title for compared in comparison.accuracies] == ["Linear probe, top-1, all views"]
+
+
+def test_what_untrained_encoders_gain_by_another_recipe_stands_beside_the_difference(tmp_path: Path) -> None:
+    summarised(tmp_path / "paper", {"random": (A_IS_B, A_IS_B), "cocon": (A_IS_B, A_IS_B)})
+    beside = ("--beside", tmp_path / "paper" / "summary.json")
+    summarised(tmp_path / "loss", {"random": (A_IS_B, A_IS_B), "cmc": (A_NEAR_B, A_NEAR_B)}, *beside)
+    [comparison] = read_summary(tmp_path / "loss" / "summary.json").comparisons
+    assert (comparison.untrained, comparison.on_untrained) == ([], "")
+
+    setting = {"kind": "folder", "pretrained_on": "folder", "layers": [1] * 4, "pixels": 32, "views": 2}
+    framed = ("--setting", json.dumps(setting | {"framed_by": "pose"}))
+    summarised(tmp_path / "crops", dict.fromkeys(("random", "cmc"), (A_NEAR_B, A_NEAR_B)), *beside, *framed)
+    page = shown(accuracy, Inputs(tmp_path / "crops"))
+    assert ["Linear probe, top-1, rgb, untrained", "50.0", "100.0", "+50.0"] in [r[:4] for r in page.rows()]
+    said = " ".join(page.texts("p"))
+    assert "The recipes differ in more than their pretraining." in said
+    assert "follow the view pose, so the figures of rgb need that view as well." in said
 
 
 @pytest.mark.parametrize(

@@ -48,7 +48,7 @@ def test_comparisons_and_other_tests_train_nothing_again(workflow: Workflow) -> 
 
     said = workflow.run("eval_better")
     assert jobs_in(said) == {"summary": 1, "page": 1, "eval_better": 1}
-    assert "Beside eval_mine, on the same frames" in said
+    assert "Beside eval_mine, another recipe on the same frames" in said
     assert "Beside eval_mine" in (results / "better" / "report.html").read_text()
     assert workflow.plan("eval_mine", "eval_better") == {}
 

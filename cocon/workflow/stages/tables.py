@@ -159,8 +159,9 @@ def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], *
     options["validation"] = project.config.datasets[dataset].evaluate_on == VALIDATION
     inputs = {"metrics": [project.paths.metrics(dataset, *cell) for cell in cells]}
     depends = {"version": STAGES["summary"], "setting": setting, "metrics": sorted(c.name for c in cells)}
+    # The rest need not be among `depends`: whatever changes it changes the metrics too.
+    setting = setting | {"framed_by": project.config.recipe_of(dataset).clip.follows}
     if project.config.datasets[dataset].kind in TESTED_ON:
-        # These need not be among `depends`: whatever changes them changes the metrics too.
         video_counts = {}
         for name in (dataset, project.config.trained_on(dataset)):
             with suppress(DatasetError):  # encoders can be evaluated without the videos of their pretraining
