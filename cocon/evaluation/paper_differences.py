@@ -13,6 +13,7 @@ from cocon.config import flat, keys_read, merged
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.registry import is_part, source
 
+_VIEWS = ["flow", "mask", "pose", "rgb"]
 _DETECTED = {"backend": "detectron2", "short_side": 80, "detectron2": {"frame_short_side": 192}}
 _RESNET18_AT_128 = {
     "extraction": {"flow": {"bound": 11.7}, "mask": _DETECTED, "pose": _DETECTED},
@@ -96,7 +97,7 @@ def _data_differences(config: Config, dataset: str, by_kinetics: bool) -> Iterat
         "evaluate_on": "test",
     }
     yield from _compare(ours, paper)
-    paper_views = ["flow", "rgb"] if by_kinetics else ["flow", "mask", "pose", "rgb"]
+    paper_views = ["flow", "rgb"] if by_kinetics else _VIEWS
     pretrained_views = config.encoded_views_of(config.trained_on(dataset), in_training=True)
     evaluated_views = config.encoded_views_of(dataset) + config.frozen_views_of(dataset)
     yield from _compare({"views": sorted(pretrained_views)}, {"views": paper_views})
@@ -123,7 +124,8 @@ def _pretraining_differences(config: Config, dataset: str, paper: Recipe) -> Ite
     for stage in ("stage1", "stage2"):
         processes = getattr(config.jobs, f"pretrain_{stage}").processes
         ours = _stage_settings(config.recipe_of(dataset), stage, views, processes)
-        yield from _compare(ours, _stage_settings(paper, stage, views, processes=4))
+        theirs = _stage_settings(paper, stage, views, processes=4)
+        yield from _compare(ours, _without_own_views(theirs, views))
 
 
 def _stage_settings(recipe: Recipe, stage: str, views: list[str], processes: int) -> Settings:
@@ -139,9 +141,8 @@ def _stage_settings(recipe: Recipe, stage: str, views: list[str], processes: int
 def _finetuning_differences(config: Config, dataset: str, paper: Recipe) -> Iterator[str]:
     yield from _extraction_differences(config, dataset, paper)
     views = config.views_of(dataset)
-    yield from _compare(
-        _finetuning_settings(config.recipe_of(dataset), views), _finetuning_settings(paper, views)
-    )
+    ours = _finetuning_settings(config.recipe_of(dataset), views)
+    yield from _compare(ours, _without_own_views(_finetuning_settings(paper, views), views))
 
 
 def _finetuning_settings(recipe: Recipe, views: list[str]) -> Settings:
@@ -149,13 +150,13 @@ def _finetuning_settings(recipe: Recipe, views: list[str]) -> Settings:
     finetune = keys_read.protocol_settings(evaluation.section("finetune"))
     if "steps" in finetune:
         finetune["epochs"] = f"{finetune['steps']} steps"
-    weights = {view: evaluation.ensemble[view] for view in views}
+    weights = evaluation.weights_of(views)
     clip = keys_read.clip_settings(recipe.clip, views)
     return flat(clip | {"evaluation": {"finetune": finetune, "ensemble": weights}})
 
 
 def _extraction_differences(config: Config, dataset: str, paper: Recipe) -> Iterator[str]:
-    views = config.views_of(dataset)
+    views = [view for view in config.views_of(dataset) if view in _VIEWS]
     ours = config.extraction_of(config.owner_of_shards(dataset)).in_use(views)
     theirs = paper.extraction.model_dump(mode="json", by_alias=True)
     if ours.get("flow", {}).get("backend") == "tvl1_opencv" and theirs["flow"]["backend"] == "tvl1":
@@ -166,6 +167,12 @@ def _extraction_differences(config: Config, dataset: str, paper: Recipe) -> Iter
         if backend != theirs[view].get("backend"):
             ours[view].pop(backend, None)
     yield from _compare(flat(ours, "extraction."), flat(theirs, "extraction."))
+
+
+def _without_own_views(paper: Settings, views: list[str]) -> Settings:
+    """Leave out the keys of views that the paper lacks: their values would be ours, and not the paper's."""
+    own = {name for view in views if view not in _VIEWS for name in (view, f"{view}_flip")}
+    return {key: value for key, value in paper.items() if own.isdisjoint(key.split("."))}
 
 
 def _compare(ours: Settings, paper: Settings) -> Iterator[str]:

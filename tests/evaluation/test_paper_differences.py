@@ -5,9 +5,11 @@ from typing import Any
 
 import pytest
 
+from cocon import plugins
 from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.evaluation.paper_differences import paper_differences, splits_seen_in_pretraining
+from tests.plugins.conftest import temporary_plugins
 from tests.workflow.conftest import shipped_with_few_shards, with_keys
 
 RECIPE = "recipes.r18_128"
@@ -64,6 +66,16 @@ def test_a_changed_key_of_the_recipe_is_one_line(key: str, value: Any, paper: An
 )
 def test_the_batch_and_the_data_count_too(key: str, value: Any, line: str) -> None:
     assert paper_differences(changed({key: value}), "hmdb51", {}) == [line]
+
+
+@pytest.mark.parametrize("views", [["rgb", "flow", "mask", "pose", "edges"], ["rgb", "edges"], ["edges"]])
+def test_a_plugins_view_is_a_difference_and_its_keys_have_no_value_in_the_paper(views: list[str]) -> None:
+    keys = ("clip.crop.edges", "network.views.edges.width", "evaluation.ensemble.edges")
+    with temporary_plugins():
+        plugins.view("edges", backend="canny")(lambda frame: frame[..., 0])
+        for own_keys in ({}, {f"{RECIPE}.{key}": 32 for key in keys if len(views) > 1}):
+            lines = paper_differences(changed({"views": views, **own_keys}), "hmdb51", {})
+            assert lines == [f"views: [{', '.join(sorted(views))}] (paper: [flow, mask, pose, rgb])"]
 
 
 def test_a_subset_of_the_videos_is_a_difference() -> None:
