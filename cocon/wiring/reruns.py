@@ -79,7 +79,7 @@ class Reruns:
         self._job_functions[record_parameter] = job_function
 
     def before_planning(self, own_rules: Collection[str]) -> None:
-        """Apply ``--rerun-triggers``, ``--list-changes``, and a forced table for pretraining.
+        """Apply ``--rerun-triggers``, ``--list-changes``, ``--summary``, and a forced table for pretraining.
 
         Args:
             own_rules: the names of our rules. Any others are a user's, and rerun as in plain Snakemake.
@@ -103,6 +103,7 @@ class Reruns:
         self._forced_rules, self._forced_files = planning.forced_rules_and_files(self._workflow)
         self._project.is_forced = self.is_forced
         planning.list_changes_by(self._workflow.dag, self._has_changed)
+        planning.summarise_by(self._workflow, self._has_changed, self.own_rules)
         # Not the project's paths: to find whose table a variant shares, they would list its videos.
         paths = Paths(self._project.config)
         for dataset in self._project.config.datasets:

@@ -199,6 +199,18 @@ def test_results_of_edited_code_are_named_and_repeated_on_request(project: Train
     assert {Path(file).name for file in project.listed_changes("code")} == {"together", "log.jsonl"}
 
 
+def test_the_summary_calls_only_those_results_changed_that_are(project: Trained) -> None:
+    def changed() -> set[str]:
+        rows = [line.split("\t") for line in project.run(TARGET, "--summary").splitlines()]
+        statuses = {row[0]: row[-2] for row in rows if row[0].startswith("results/")}
+        assert ENCODER in statuses
+        return {file for file, status in statuses.items() if status != "ok"}
+
+    assert changed() == set()
+    project.edit("recipes.r.extraction.flow.bound")
+    assert {file for file in changed() if "/shards/" in file} == {"results/mine/shards/flow/00000.h5"}
+
+
 def test_only_what_changed_is_named(project: Trained) -> None:
     project.edit("recipes.r.extraction.flow.bound")
     assert not any("rgb" in file for file in project.listed_changes("params"))

@@ -2,6 +2,7 @@
 
 import gc
 from collections.abc import Callable, Collection, Iterable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -134,6 +135,27 @@ def list_changes_by(dag: Any, has_changed: Callable[[Any, str], bool]) -> None:
         return [file for job in jobs if has_changed(job, str(change_type)) for file in job.output]
 
     replace(dag, "get_outputs_with_changes", changed_outputs)
+
+
+@optional()
+def summarise_by(workflow: Any, has_changed: Callable[[Any, str], bool], own_rules: Collection[str]) -> None:
+    """Let ``--summary`` judge the jobs of the named rules by ``has_changed``, see :func:`list_changes_by`.
+
+    Snakemake would call a finished job changed, since some inputs and parameters exist only while it is due.
+    """
+    summary = internal(workflow.dag, "summary")
+    persistence = internal(workflow, "persistence")
+    comparisons = {kind: internal(persistence, f"{kind}_changed") for kind in ("code", "input", "params")}
+
+    def compare(kind: str, job: Any, **options: Any) -> Any:
+        return has_changed(job, kind) if job.rule.name in own_rules else comparisons[kind](job, **options)
+
+    def summary_by_records(*arguments: Any, **named: Any) -> Any:
+        for kind in comparisons:
+            replace(persistence, f"{kind}_changed", partial(compare, kind))
+        return summary(*arguments, **named)
+
+    replace(workflow.dag, "summary", summary_by_records)
 
 
 def count_with_times(
