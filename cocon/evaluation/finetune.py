@@ -42,7 +42,7 @@ from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
 from cocon.training.devices import World
 from cocon.training.log import Reporter, Row, finish_log
-from cocon.training.loggers import Loggers, Run
+from cocon.training.loggers import Loggers, Run, run_name
 from cocon.training.loop import Loop, RunContext
 from cocon.training.muon import Muon
 from cocon.training.network_file import load_network, normalisations
@@ -338,7 +338,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
     )
     with state.locked():
         reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")
-        run = Run(reporter.name, state.key, log, state.description)
+        run = Run(run_name(reporter.name, job.manifest, log, job.seed), state.key, log, state.description)
         context = RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers))
         validation = _validation_labels(job, videos, split.classes, shards, clip)
         trainer = ClassifierTrainer(

@@ -5,14 +5,17 @@ How to add one: a function like :func:`_wandb`, a line in :data:`LOGGERS`, its n
 
 import importlib
 import logging
+import os
+import secrets
 import socket
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from cocon.datasets.labelled_split import dataset_name
 from cocon.errors import ConfigError
 from cocon.files import full_disk_named
 from cocon.installation import failed_import, how_to_install
@@ -30,8 +33,8 @@ class Run:
     """The description of a run for loggers.
 
     Attributes:
-        name: display name.
-        key: identifies it; a resumed run has the same key.
+        name: display name, see :func:`run_name`.
+        key: identifies its settings and data. :class:`Loggers` appends what tells repetitions apart.
         file: the file of one JSON object per epoch, ``log.jsonl`` or ``<name>.log.jsonl``; written when the
             run is done, so that a former one stays with its weights.
         settings: the settings, as a JSON-like document.
@@ -41,6 +44,20 @@ class Run:
     key: str
     file: Path
     settings: Mapping[str, Any]
+
+
+def run_name(training: str, manifest: Path, file: Path, seed: int) -> str:
+    """Return a name that tells a training from all others of a project.
+
+    Args:
+        training: what is trained, such as ``cocon rgb+flow split 1``.
+        manifest: the table of videos, in the folder of its data set.
+        file: the log. That of a sweep's variant lies in the folder ``<data set>+<variant>``.
+        seed: the seed of the training.
+    """
+    dataset = dataset_name(manifest).partition("+")[0]
+    variants = (folder for folder in file.parts if folder.startswith(f"{dataset}+"))
+    return f"{next(variants, dataset)} {training} seed {seed}"
 
 
 def _tensorboard(run: Run, first_step: int, stack: ExitStack) -> Send:
@@ -73,29 +90,30 @@ def _tensorboard(run: Run, first_step: int, stack: ExitStack) -> Send:
             records.flush()
 
     write(file_version=_FORMAT)
-    if first_step:
-        write(step=first_step + 1, session_log=SessionLog(status=SessionLog.START))
+    # TensorBoard ignores the first start that it reads; a later one voids the steps from there on.
+    write(step=first_step + 1 if first_step else 0, session_log=SessionLog(status=SessionLog.START))
     return send
 
 
 def _wandb(run: Run, first_step: int, stack: ExitStack) -> Send:
     """Start logging to Weights & Biases (https://docs.wandb.ai); its environment variables apply."""
     session = _optional("wandb").init(
-        project=_PROJECT,
+        project=os.environ.get("WANDB_PROJECT") or _PROJECT,
         name=run.name,
         id=run.key,
         resume="allow",
         config=dict(run.settings),
-        dir=str(run.file.parent),
+        dir=os.environ.get("WANDB_DIR") or str(run.file.parent),
     )
     stack.callback(session.finish)
     return lambda values, step: session.log(values, step=step)
 
 
 def _mlflow(run: Run, first_step: int, stack: ExitStack) -> Send:
-    """Start logging epochs to MLflow (https://mlflow.org), at the server of ``MLFLOW_TRACKING_URI``."""
+    """Start logging epochs to MLflow (https://mlflow.org); its environment variables apply."""
     mlflow = _optional("mlflow")
-    mlflow.set_experiment(_PROJECT)
+    if not (os.environ.get("MLFLOW_EXPERIMENT_NAME") or os.environ.get("MLFLOW_EXPERIMENT_ID")):
+        mlflow.set_experiment(_PROJECT)
     same_key = f"tags.cocon_key = '{run.key}'"
     if past := mlflow.search_runs(filter_string=same_key, output_format="list", max_results=1):
         mlflow.start_run(run_id=past[0].info.run_id)
@@ -119,6 +137,10 @@ class Loggers:
         run: what is logged; None: log nothing (every process but the first).
         names: further loggers, of :data:`LOGGERS`.
 
+    Attributes:
+        attempt: tells this training from others with the same settings. A checkpoint keeps it, so that a
+            resumed training continues its curves, while one that starts over gets new ones.
+
     Raises:
         ConfigError: when the package of a logger is not installed.
     """
@@ -126,6 +148,7 @@ class Loggers:
     def __init__(self, run: Run | None, names: Sequence[str] = ()) -> None:
         for name in names:
             _optional(name)  # now, not after hours
+        self.attempt = secrets.token_hex(4)
         self._run = run
         self._names = ["tensorboard", *names] if run and _has_tensorboard() else names
         self._open: list[Send] = []
@@ -137,7 +160,8 @@ class Loggers:
             if self._run:
                 if step == 0:  # the rows of an abandoned run
                     running_log(self._run.file).unlink(missing_ok=True)
-                self._open = [LOGGERS[name](self._run, step, stack) for name in self._names]
+                run = replace(self._run, key=self._run.key + self.attempt)
+                self._open = [LOGGERS[name](run, step, stack) for name in self._names]
             yield
 
     def step(self, row: Row) -> None:

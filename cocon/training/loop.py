@@ -380,6 +380,7 @@ class Loop(Optimisation[BatchT]):
             "sums": dict(self.meter.sums),
             "seconds": self.meter.seconds,
             "rows": self.rows,
+            "attempt": self.loggers.attempt,
         }
         for callback in self.callbacks:
             callback.on_save_checkpoint(self, checkpoint)
@@ -396,5 +397,6 @@ class Loop(Optimisation[BatchT]):
         self.meter.sums.update(checkpoint["sums"])
         self.meter.seconds.update(checkpoint["seconds"])
         self.rows = checkpoint["rows"]
+        self.loggers.attempt = checkpoint.get("attempt", "")
         for callback in self.callbacks:
             callback.on_load_checkpoint(checkpoint)

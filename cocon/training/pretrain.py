@@ -36,7 +36,7 @@ from cocon.training.collapse import CollapseMonitor, findings
 from cocon.training.devices import World
 from cocon.training.initialise import InitSettings, initial_network
 from cocon.training.log import Reporter, finish_log
-from cocon.training.loggers import Loggers, Run
+from cocon.training.loggers import Loggers, Run, run_name
 from cocon.training.loop import Callback, RunContext
 from cocon.training.network_file import (
     CHOSEN_BY,
@@ -204,7 +204,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
     loss = CoConLoss(settings.loss, job.preset, queue)
     train, validation = _clips(job, shards, observed, selection, with_targets=loss.needs_measures)
     state = _state(job, _description(job, shards, observed, selection, choosing, world))
-    run = Run(reporter.name, state.key, job.log, state.description) if world.leads else None
+    name = run_name(f"{reporter.name} split {job.split}", job.manifest, job.log, job.seed)
+    run = Run(name, state.key, job.log, state.description) if world.leads else None
 
     with contextlib.ExitStack() as stack:
         world.of_leader(lambda: stack.enter_context(state.locked()))

@@ -5,16 +5,24 @@ from typing import get_args
 from unittest.mock import ANY, Mock, call
 
 import pytest
+from tensorboard.backend.event_processing import plugin_event_accumulator
 from tensorboard.backend.event_processing.event_accumulator import EventAccumulator
 
 from cocon.config.schema import Training
 from cocon.errors import ConfigError
-from cocon.training.loggers import LOGGERS, Loggers, Run
-from tests.training.small import read_log
+from cocon.training.loggers import LOGGERS, Loggers, Run, run_name
+from tests.training.small import interrupt, job_of, read_log
+from tests.training.small import run as train
 
 PAST = {"epoch": 0, "step": 0, "loss": 3.0}
 STEP = {"step": 3, "loss": 2.0}
 EPOCH = {"epoch": 1, "step": 4, "loss": 1.5}
+
+
+@pytest.fixture(autouse=True)
+def no_variables(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("WANDB_PROJECT", "WANDB_DIR", "MLFLOW_EXPERIMENT_NAME", "MLFLOW_EXPERIMENT_ID"):
+        monkeypatch.delenv(name, raising=False)
 
 
 @pytest.fixture
@@ -93,9 +101,11 @@ def test_processes_that_do_not_lead_write_nothing(run: Run) -> None:
 def test_wandb(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     fake = Mock()
     monkeypatch.setitem(sys.modules, "wandb", fake)
-    log_all(Loggers(run, ["wandb"]))
+    loggers = Loggers(run, ["wandb"])
+    log_all(loggers)
+    key = run.key + loggers.attempt
     assert fake.mock_calls == [
-        call.init(project="cocon", name=run.name, id=run.key, resume="allow", config={"seed": 0}, dir=ANY),
+        call.init(project="cocon", name=run.name, id=key, resume="allow", config={"seed": 0}, dir=ANY),
         call.init().log({"step/loss": 2.0}, step=3),
         call.init().log({"epoch": 1, "loss": 1.5}, step=4),
         call.init().finish(),
@@ -109,8 +119,11 @@ def test_mlflow_goes_on_with_the_run_of_the_same_key(
     past = [SimpleNamespace(info=SimpleNamespace(run_id="7"))] if known else []
     fake = Mock(search_runs=Mock(return_value=past))
     monkeypatch.setitem(sys.modules, "mlflow", fake)
-    log_all(Loggers(run, ["mlflow"]))
-    start = {"run_id": "7"} if known else {"run_name": run.name, "tags": {"cocon_key": run.key}}
+    loggers = Loggers(run, ["mlflow"])
+    log_all(loggers)
+    fake.set_experiment.assert_called_once_with("cocon")
+    key = run.key + loggers.attempt
+    start = {"run_id": "7"} if known else {"run_name": run.name, "tags": {"cocon_key": key}}
     fake.start_run.assert_called_once_with(**start)
     fake.log_metrics.assert_called_once_with({"epoch": 1, "loss": 1.5}, step=4)
     assert fake.mock_calls[-1] == call.end_run()
@@ -121,11 +134,68 @@ def test_mlflow_itself_stores_a_run_once(run: Run, tmp_path: Path, monkeypatch: 
     mlflow = pytest.importorskip("mlflow", reason="needs MLflow: make test-s3")
     monkeypatch.chdir(tmp_path)
     mlflow.set_tracking_uri(f"sqlite:///{tmp_path}/runs.db")
-    for _ in range(2):
-        log_all(Loggers(run, ["mlflow"]))
+    loggers = Loggers(run, ["mlflow"])
+    for step in (0, 2):
+        log_all(loggers, step)
     (found,) = mlflow.search_runs(search_all_experiments=True, output_format="list")
     assert found.data.metrics == {"epoch": 1, "loss": 1.5}
     assert found.info.status == "FINISHED"
+    log_all(Loggers(run, ["mlflow"]))
+    assert len(mlflow.search_runs(search_all_experiments=True, output_format="list")) == 2
+
+
+@pytest.mark.parametrize("experiment", ["MLFLOW_EXPERIMENT_NAME", "MLFLOW_EXPERIMENT_ID"])
+def test_the_variables_of_the_services_apply(
+    run: Run, monkeypatch: pytest.MonkeyPatch, experiment: str
+) -> None:
+    wandb = Mock()
+    mlflow = Mock(search_runs=Mock(return_value=[]))
+    monkeypatch.setitem(sys.modules, "wandb", wandb)
+    monkeypatch.setitem(sys.modules, "mlflow", mlflow)
+    monkeypatch.setenv("WANDB_PROJECT", "thesis")
+    monkeypatch.setenv("WANDB_DIR", "scratch")
+    monkeypatch.setenv(experiment, "7")
+    log_all(Loggers(run, ["wandb", "mlflow"]))
+    assert wandb.init.call_args.kwargs["project"] == "thesis"
+    assert wandb.init.call_args.kwargs["dir"] == "scratch"
+    mlflow.set_experiment.assert_not_called()
+
+
+def test_a_stopped_training_resumes_its_run_and_a_repeated_one_starts_another(
+    dataset: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    wandb = Mock()
+    monkeypatch.setitem(sys.modules, "wandb", wandb)
+    job = job_of(dataset, tmp_path, loggers=["wandb"], seed=3)
+    interrupt(job, 1)
+    train(job)
+    train(job)
+    stopped, resumed, repeated = (started.kwargs for started in wandb.init.call_args_list)
+    assert stopped["id"] == resumed["id"] != repeated["id"]
+    assert repeated["name"] == f"{dataset.name} stage1 rgb split 1 seed 3"
+
+
+def test_an_open_tensorboard_forgets_the_steps_that_are_repeated(run: Run) -> None:
+    loggers = Loggers(run)
+    with loggers.opened(0):
+        for step in range(1, 6):
+            loggers.step({"step": step, "loss": 1.0})
+    reader = plugin_event_accumulator.EventAccumulator(str(run.file.parent / "tensorboard/rgb"))
+    reader.Reload()
+    log_all(Loggers(run), 2)
+    reader.Reload()
+    assert [point.step for point in reader.Tensors("step/loss")] == [1, 2, 3]
+
+
+@pytest.mark.parametrize(
+    ("table", "folder"), [("ucf", "ucf"), ("ucf", "ucf+stride-2_ab"), ("ucf+fps-9_cd", "ucf+stride-2_ab")]
+)
+def test_a_name_has_data_set_variant_and_seed(table: str, folder: str) -> None:
+    file = Path("results", folder, "seed1/pretrain/cocon/log.jsonl")
+    assert (
+        run_name("cocon rgb", Path("results", table, "pretraining.csv"), file, 1)
+        == f"{folder} cocon rgb seed 1"
+    )
 
 
 def test_a_missing_package_is_told_at_once(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
