@@ -1,12 +1,15 @@
-"""Verify shards, print their content, and draw them as contact sheets."""
+"""Verify shards, print their content, and draw them as contact sheets or videos."""
 
 import argparse
 import json
+import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
+from cocon.commands.arguments import warn_if_given
 from cocon.errors import ShardError
 from cocon.files import output_file
+from cocon.files.videos import video_id
 from cocon.files.written import replacing
 from cocon.registry.views import view_named
 from cocon.shards import Shard
@@ -20,7 +23,8 @@ _EXAMPLES = """examples:
   cocon shards verify results/demo/shards
   cocon shards info results/demo/shards/rgb/00000.h5 --json
   cocon shards show results/demo/shards --status
-  cocon shards show results/demo/shards --video wave/s01_t1 --output sheet.png"""
+  cocon shards show results/demo/shards --video wave/s01_t1 --output sheet.png
+  cocon shards show results/videos/shards --video videos/wave/anna.mp4 --output views.mp4"""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -47,18 +51,27 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
     show = actions.add_parser(
         "show",
-        help="draw a video's views as a contact sheet, or list all videos",
-        description="Draw a contact sheet (a row per view, a column per frame), or list the videos.",
+        help="draw a video's views as a contact sheet or a video, or list all videos",
+        description="Draw a contact sheet (a row per view, a column per frame) or a video of the views side "
+        "by side, or list the videos.",
     )
+    show.set_defaults(default_of=show.get_default)
     what = show.add_mutually_exclusive_group()
-    what.add_argument("--video", metavar="ID", help="the video to draw (default: the first with a frame)")
+    what.add_argument(
+        "--video",
+        metavar="ID",
+        help="the video to draw: its id, or the path of its file (default: the first with a frame)",
+    )
     what.add_argument("--status", action="store_true", help="list the frames and status of every video")
     show.add_argument("--frames", type=int, default=8, metavar="N", help="number of columns (default 8)")
     show.add_argument(
         "--height", type=int, default=150, metavar="PX", help="height of a frame, px (default 150)"
     )
     show.add_argument(
-        "--output", type=output_file, default=Path("sheet.png"), help="output file, PNG (default sheet.png)"
+        "--output",
+        type=output_file,
+        default=Path("sheet.png"),
+        help="output file: .png is a sheet, .mp4 a video (default sheet.png)",
     )
     for action in (verify, info, show):
         action.add_argument(
@@ -83,13 +96,19 @@ def run(args: argparse.Namespace) -> None:
     elif args.status:
         say("\n".join(status_lines(paths)))
     else:
-        _draw_sheet(args, paths)
+        _draw(args, paths)
 
 
-def _draw_sheet(args: argparse.Namespace, paths: Sequence[Path]) -> None:
-    """Write the contact sheet of the named video, or of the first that has a frame."""
+def _draw(args: argparse.Namespace, paths: Sequence[Path]) -> None:
+    """Draw the views of the named video, or of the first that has a frame."""
     from cocon.report.contact_sheet import write_sheet
+    from cocon.report.view_video import write_view_video
 
+    suffix = args.output.suffix.lower()
+    if suffix not in (".png", ".mp4"):
+        raise ShardError(
+            f"the views cannot be written as {args.output}", "end --output in .png for a sheet, or in .mp4"
+        )
     if args.frames < 1 or args.height < 16:
         raise ShardError("a sheet needs at least one column, and frames of 16 px")
     paths = [path for path in paths if view_named(Shard(path).view).is_picture]
@@ -98,12 +117,33 @@ def _draw_sheet(args: argparse.Namespace, paths: Sequence[Path]) -> None:
             "tracks, sensors and embeddings cannot be drawn", "`cocon shards info` describes them"
         )
     usable = (row.id for path in paths for row in Shard(path).videos.values() if row.usable)
-    video = args.video or next(usable, None)
+    video = _id_of(args.video, paths) if args.video else next(usable, None)
     if video is None:
         raise ShardError("no video has a frame", "`cocon shards show --status` says why")
+    if args.video and Path(args.video).resolve() == args.output.resolve():
+        raise ShardError(f"{args.output} is the video itself", "give the output another name")
     with replacing(args.output):
-        write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
+        if suffix == ".png":
+            write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
+        else:
+            warn_if_given(args, "--frames", "a video has all frames")
+            write_view_video(paths, video, args.output, height=args.height)
     say(args.output)
+
+
+def _id_of(name: str, paths: Sequence[Path]) -> str:
+    """Return the id in these shards that is ``name``, or else the longest that the file ``name`` can have.
+
+    An id is a path below the folder of the videos, which a shard does not know. A file that was stored in
+    ranges, such as ``a@2.000-5.000``, gives one of them. Without a match, the name is returned.
+    """
+    ids = {video for path in paths for video in Shard(path).videos}
+    file = Path(os.path.abspath(name))
+    candidates = [video_id(file.relative_to(folder), file) for folder in reversed(file.parents)]
+    for candidate in (name, *candidates):
+        if matches := [video for video in ids if candidate in (video, video.rpartition("@")[0])]:
+            return min(matches)
+    return name
 
 
 def _of_the_project() -> list[Path]:

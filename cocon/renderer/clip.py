@@ -1,8 +1,9 @@
 """Renders one clip from its name and the seed: person, action, scene and camera."""
 
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
@@ -226,8 +227,10 @@ def _with_sensor_noise(frames: np.ndarray, rng: np.random.Generator) -> np.ndarr
     return noisy
 
 
-def write_video(path: Path, frames: np.ndarray, frames_per_second: int = FRAMES_PER_SECOND) -> None:
-    """Write (T, H, W, 3) uint8 as an H.264 file, atomically and with the same bytes every time.
+def write_video(
+    path: Path, frames: Iterable[np.ndarray], frames_per_second: int | Fraction = FRAMES_PER_SECOND
+) -> None:
+    """Write uint8 frames (H, W, 3) with even sides as H.264, atomically and with the same bytes every time.
 
     Without ``cpu-independent``, x264 sometimes gives another stream for equal pictures, even on one machine;
     with several threads it does so as well.
@@ -239,10 +242,11 @@ def write_video(path: Path, frames: np.ndarray, frames_per_second: int = FRAMES_
         av.open(str(temporary), "w", format="mp4", options={"fflags": "+bitexact"}) as container,
     ):
         stream = container.add_stream("libx264", rate=frames_per_second)
-        stream.height, stream.width = frames.shape[1:3]
         stream.pix_fmt = "yuv420p"
         stream.thread_count = 1
         stream.options = {"crf": "20", "preset": "veryfast", "x264-params": "cpu-independent=1"}
-        for picture in frames:
+        for number, picture in enumerate(frames):
+            if number == 0:
+                stream.height, stream.width = picture.shape[:2]
             container.mux(stream.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))
         container.mux(stream.encode())

@@ -47,12 +47,18 @@ def colour_of_flow(flow_HW2: np.ndarray, full_scale: float) -> np.ndarray:
     return result
 
 
-def colour_of_stored(stored_THW2: np.ndarray, bound: float) -> tuple[np.ndarray, float]:
-    """Paint stored flow, and return the frames (T, H, W, 3) and the speed of the purest colour, px."""
+def colour_of_stored(
+    stored_THW2: np.ndarray, bound: float, scale: float | None = None
+) -> tuple[np.ndarray, float]:
+    """Paint stored flow, and return the frames (T, H, W, 3) and the speed of the purest colour, px.
+
+    That speed is ``scale``, or else nearly the highest in these frames.
+    """
     flow_THW2 = (stored_THW2.astype(np.float32) - FLOW_ZERO) * (bound / 127)
-    speed = float(np.quantile(np.hypot(flow_THW2[..., 0], flow_THW2[..., 1]), 0.995))
-    # The smallest nonzero motion in eight bits as the minimum keeps a still video white.
-    scale = max(speed, 4 * bound / 127)
+    if scale is None:
+        speed = float(np.quantile(np.hypot(flow_THW2[..., 0], flow_THW2[..., 1]), 0.995))
+        # The smallest nonzero motion in eight bits as the minimum keeps a still video white.
+        scale = max(speed, 4 * bound / 127)
     return np.array([colour_of_flow(flow_HW2, scale) for flow_HW2 in flow_THW2]), scale
 
 

@@ -4,6 +4,7 @@ import json
 import os
 from pathlib import Path
 
+import av
 import cv2
 import h5py
 import numpy as np
@@ -165,3 +166,68 @@ def test_a_second_video_is_drawn_below_and_leaves_the_other_views_their_frames(s
     both = sheet()
     assert np.array_equal(both[: len(alone)], alone)
     assert both[-1, 0].tolist() == [200] * 3
+
+
+def frames_of(path: Path) -> tuple[np.ndarray, float]:
+    """The frames (T, H, W, 3) and the rate of a video in the form that browsers play."""
+    with av.open(str(path)) as container:
+        stream = container.streams.video[0]
+        assert (stream.codec_context.name, stream.codec_context.pix_fmt) == ("h264", "yuv420p")
+        frames = [frame.to_ndarray(format="rgb24") for frame in container.decode(stream)]
+        return np.array(frames, int), float(stream.average_rate)
+
+
+def test_a_video_has_the_views_side_by_side(shards: Path) -> None:
+    output = shards / "views.MP4"
+    assert main(["shards", "show", str(shards), "--output", str(output), "--height", "61"]) == 0
+    frames, rate = frames_of(output)
+    assert frames.shape == (FRAMES, 16 + 62, 4 * (81 + 2), 3)
+    assert rate == 25
+    rgb, flow, mask, _ = (frames[:, 24:70, 83 * column + 8 : 83 * column + 72] for column in range(4))
+    np.testing.assert_allclose(rgb, 100, atol=10)
+    assert (flow[..., 0] > flow[..., 1] + 100).all(), "to the right is red"
+    assert (mask[:, :, 40:, 0] > 150).all()
+
+
+def test_a_long_video_has_one_scale_of_flow_and_a_second_camera_in_time(tmp_path: Path) -> None:
+    def coded(*values: int) -> bytes:
+        return encode_as("delta", np.full((16, 16, len(values)), values, np.uint8), 0)
+
+    flow = [coded(228, 128)] * 64 + [coded(148, 128)] * 16
+    write_shard(tmp_path / "flow.h5", "flow", "delta", {"a": flow}, (16, 16), 12.5, parameters={"bound": 10})
+    side = [coded(0, 0, 0)] * 20 + [coded(200, 200, 200)] * 20
+    write_shard(tmp_path / "side.h5", "side.video", "delta", {"a": side}, (16, 16), 6.25)
+    assert main(["shards", "show", str(tmp_path), "--output", str(tmp_path / "a.mp4"), "--height", "32"]) == 0
+    frames, rate = frames_of(tmp_path / "a.mp4")
+    assert (len(frames), rate) == (80, 12.5)
+    assert frames[0, 32, 16, 1] < 50 < 150 < frames[-1, 32, 16, 1], "slow motion is pale"
+    assert frames[37, 32, 50, 0] < 50 < 150 < frames[42, 32, 50, 0]
+
+
+@pytest.mark.parametrize(
+    ("name", "grey"),
+    [("a", 10), ("videos/a.avi", 10), ("videos/wave/a.avi", 20), ("/data/wave/a.mp4", 20), ("b.mp4", 30)],
+)
+def test_a_video_is_found_by_the_path_of_its_file(tmp_path: Path, name: str, grey: int) -> None:
+    greys = {"a": 10, "wave/a": 20, "b@1.000-2.000": 30}
+    videos = {
+        video: [encode_as("delta", np.full((16, 16, 3), value, np.uint8), 0)]
+        for video, value in greys.items()
+    }
+    shard = write_shard(tmp_path / "rgb.h5", "rgb", "delta", videos, (16, 16))
+    assert main(["shards", "show", str(shard), "--video", name, "--output", str(tmp_path / "a.png")]) == 0
+    assert cv2.imread(str(tmp_path / "a.png"))[-1, 0, 0] == grey
+
+
+@pytest.mark.parametrize("name", ["views.gif", "views.jpg", "views"])
+def test_an_unknown_suffix_is_refused(shards: Path, capsys: pytest.CaptureFixture[str], name: str) -> None:
+    assert main(["shards", "show", str(shards), "--output", str(shards / name)]) == 2
+    assert ".png for a sheet, or in .mp4" in capsys.readouterr().err
+    assert not (shards / name).exists()
+
+
+def test_the_views_do_not_replace_their_video(shards: Path) -> None:
+    video = shards / "a b.mp4"
+    video.write_bytes(b"film")
+    assert main(["shards", "show", str(shards), "--video", str(video), "--output", str(video)]) == 2
+    assert video.read_bytes() == b"film"
