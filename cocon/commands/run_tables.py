@@ -1,4 +1,4 @@
-"""Makes one table of a repeated ``--table``: lists of splits are joined, or else the last one counts."""
+"""Makes one table of a repeated ``--table``: lists of splits are joined, and other tables refused."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -9,16 +9,16 @@ from cocon.config.schema import Columns, Config
 from cocon.datasets.labels.for_training import TrainingReader
 from cocon.datasets.labels.split_lists import LEFT_OUT, join_lists, splits_of_lists
 from cocon.datasets.own.unlabelled import takes_any_table
-from cocon.errors import DatasetError
+from cocon.errors import ConfigError, DatasetError
 from cocon.files import write_csv
-from cocon.text.repeated_options import Use, warn_of_replaced
 from cocon.text.terminal import say
+from cocon.text.words import listed
 
 
 def one_table(
     tables: Sequence[Path], targets: Sequence[str], choices: Choices, config: Config, files: Sequence[Path]
 ) -> Path:
-    """Return the table that a run uses, and warn of those that it leaves out.
+    """Return the table that a run uses.
 
     Args:
         tables: the values of ``--table``, at least one.
@@ -26,16 +26,23 @@ def one_table(
         choices: its other options.
         config: the configuration so far.
         files: the files of that configuration.
+
+    Raises:
+        ConfigError: there are several tables, and they cannot be joined.
     """
-    hint = "to use both, write their rows into one table with a column 'split'"
+    if len({table.resolve() for table in tables}) == 1:
+        return tables[0]
+    fault = f"the tables {listed(map(str, tables), quoted=False)} cannot be joined"
+    hint = "give one of them, or write their rows into one table with a column 'split'"
     splits = splits_of_lists(tables)
-    if splits and len(targets) == 1 and names_folder(targets[0]):
-        try:
-            return _joined(splits, Path(targets[0]), choices, config, files)
-        except DatasetError as error:
-            hint = f"they are not joined, because {error.message}; {error.hint or hint}"
-    warn_of_replaced([Use("--table", [str(table)]) for table in tables], hint)
-    return tables[-1]
+    if not splits:
+        raise ConfigError(f"{fault}, because their names do not say which is train, val or test", hint)
+    if len(targets) != 1 or not names_folder(targets[0]):
+        raise ConfigError(f"{fault} unless the command names a single folder", hint)
+    try:
+        return _joined(splits, Path(targets[0]), choices, config, files)
+    except DatasetError as error:
+        raise ConfigError(f"{fault}, because {error.message}", error.hint or hint) from error
 
 
 def _joined(

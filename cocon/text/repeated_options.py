@@ -35,15 +35,15 @@ class Use(NamedTuple):
         return shlex.join([self.option, *self.words])
 
 
-def warn_of_replaced(uses: Sequence[Use], hint: str = "") -> None:
-    """Log a warning, which ends with the ``hint``, for each use whose value a later one replaces."""
+def warn_of_replaced(uses: Sequence[Use]) -> None:
+    """Log a warning for each use whose value a later one replaces."""
     last_uses = {(use.option, use.key): use for use in uses}
     for use in uses:
         last = last_uses[use.option, use.key]
         is_kept = set(use.words) <= set(last.words) if use.takes_list else use.words == last.words
         if not is_kept:
-            advice = f"to use both, write all values after one {use.option}" if use.takes_list else hint
-            log.warning("%s is ignored, since %s follows%s", use, last, f"; {advice}" if advice else "")
+            advice = f"; to use both, write all values after one {use.option}" if use.takes_list else ""
+            log.warning("%s is ignored, since %s follows%s", use, last, advice)
 
 
 def uses_of_options(parser: argparse.ArgumentParser, arguments: Sequence[str]) -> list[Use]:

@@ -15,7 +15,7 @@ from cocon.config.load import load_config
 from cocon.config.schema import FolderDataset
 from cocon.datasets.labels.split_lists import splits_of_lists
 from cocon.datasets.registry import list_videos
-from cocon.errors import DatasetError
+from cocon.errors import ConfigError, DatasetError
 from tests.commands.test_run import CONFIG, cocon_run
 
 LISTS = [Path("train.txt"), Path("val.txt")]
@@ -143,9 +143,16 @@ def test_a_clip_in_two_lists_is_named_until_one_row_is_left() -> None:
     assert splits() == ["train", "train", "test", "test"]
 
 
-def test_of_other_tables_the_last_counts(caplog: pytest.LogCaptureFixture) -> None:
-    assert table_of([Path("old.csv"), Path("new.csv")]) == Path("new.csv")
-    assert "--table old.csv is ignored" in caplog.text
+def test_no_table_is_left_out() -> None:
+    with pytest.raises(ConfigError, match=r"old\.csv, new\.csv cannot be joined, because their names"):
+        table_of([Path("old.csv"), Path("new.csv")])
+    assert table_of([Path("new.csv"), Path("new.csv").absolute()]) == Path("new.csv")
+
+
+def test_a_faulty_training_list_starts_no_project_of_the_test_list() -> None:
+    Path("train.txt").unlink()
+    with pytest.raises(ConfigError, match=r"cannot be joined, because .*train\.txt"):
+        table_of(LISTS)
 
 
 def test_events_in_videos_that_do_not_exist_start_no_project_of_motifs() -> None:
