@@ -12,7 +12,7 @@ from cocon.datasets.columns import EMPTY, Row, named, read_rows, to_type
 from cocon.datasets.labels.cells import class_in_cell, classes_in, combined_labels, manifest_cells
 from cocon.datasets.labels.class_columns import UNDECIDED, stray_cell
 from cocon.datasets.labels.folders import true_labels
-from cocon.datasets.labels.observers import observer_column, rows_of_reference
+from cocon.datasets.labels.observers import observer_column, observers_in, rows_of_reference
 from cocon.datasets.labels.reader import LabelReader
 from cocon.datasets.labels.rows import check_one_label, merge_repeated
 from cocon.datasets.labels.sets import cell_of, class_named, labels_in
@@ -75,6 +75,10 @@ class ModelReader(LabelReader):
     ) -> list[Row]:
         """Spell a single label as its class is."""
         columns = self._columns_for(titles)
+        is_of_training = columns.reference and "reference" not in self.columns.model_fields_set
+        if is_of_training and columns.reference not in observers_in(rows, columns):
+            # Other people have labelled these clips, and one of them takes the reference's place.
+            columns = columns.changed_by({"reference": "", "observer": observer_column(titles, columns)})
         rows = rows_of_reference(source, rows, columns, ranges)
         written = {row["label"] for _, row in rows}
         if self.several:

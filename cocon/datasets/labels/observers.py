@@ -6,8 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from cocon.config.schema import Columns
-from cocon.datasets.columns import Row, named
+from cocon.datasets.columns import Row, named, to_type
 from cocon.datasets.time_columns import RangeColumns
+from cocon.errors import DatasetError
 from cocon.text.messages import log_once
 from cocon.text.words import counted, listed
 
@@ -21,6 +22,12 @@ def observer_column(titles: Iterable[str], columns: Columns) -> str:
     return next(iter(named(titles, [columns.observer, *_USUAL_NAMES]).values()), "")
 
 
+def observers_in(rows: Sequence[Row], columns: Columns) -> Counter[str]:
+    """Return the number of rows of each observer that a table names."""
+    column = observer_column(rows[0][1], columns) if rows else ""
+    return Counter(row[column] for _, row in rows if column and row[column])
+
+
 def rows_of_reference(
     table: Path, rows: Sequence[Row], columns: Columns, ranges: RangeColumns | None
 ) -> list[Row]:
@@ -28,16 +35,23 @@ def rows_of_reference(
 
     All rows stay unless ``columns`` names the observers' column or the reference, who is by default the one
     with the most rows.
+
+    Raises:
+        DatasetError: the table names observers, and the reference is none of them.
     """
     if not (columns.observer or columns.reference) or table.is_dir():
         return list(rows)
     column = observer_column(rows[0][1], columns)
-    counts = Counter(row[column] for _, row in rows if column and row[column])
-    reference = columns.reference or max(counts, key=counts.__getitem__, default="")
-    if reference not in counts:
-        reason = f"its observers are {listed(sorted(counts))}" if counts else "it names no observers"
-        log_once(log, logging.WARNING, table, f"{table}: the reference '{reference}' is ignored, as {reason}")
+    counts = observers_in(rows, columns)
+    if not counts:  # such as a table that the labelling page has saved
         return list(rows)
+    busiest = max(counts, key=counts.__getitem__)
+    reference = columns.reference or busiest
+    if reference not in counts:
+        raise DatasetError(
+            f"there is no observer '{reference}'; {table} names {listed(sorted(counts))}",
+            f"add {to_type('reference', busiest)}",
+        )
 
     def clip_of(row: Mapping[str, str]) -> tuple[str, ...]:
         return (row["video"], row[ranges.start], row[ranges.end]) if ranges else (row["video"],)

@@ -182,6 +182,15 @@ def test_a_reference_for_an_evaluation() -> None:
     with pytest.raises(DatasetError) as raised:
         evaluated(False)
     assert evaluated(False, **options_in(raised.value.hint.replace("NAME", "B"))) == ["talk"]
+    with pytest.raises(DatasetError, match="there is no observer 'C'"):
+        evaluated(False, reference="C")
+
+
+def test_the_reference_of_the_training_need_not_have_labelled_new_clips() -> None:
+    Path("a.mp4").touch()
+    TABLE.write_text("video,rater,label\na.mp4,A,walk\na.mp4,B,talk\nb.mp4,B,walk")
+    reader = ModelReader(several=True, classes=["talk", "walk"], noted=Columns(reference="C"))
+    assert reader.of_videos(listed_videos(TABLE, labels=reader)) == ["talk", "walk"]
 
 
 @pytest.mark.parametrize("several", [False, True])

@@ -204,16 +204,14 @@ def test_of_many_labels_only_the_extremes_are_counted(tmp_path: Path) -> None:
     assert "980 more that `cocon data check` lists" in text
 
 
-def test_observers_who_disagree_give_no_second_label(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_observers_who_disagree_give_no_second_label(tmp_path: Path) -> None:
     table = "video,rater,label\na.mp4,A,walk\na.mp4,B,talk\nb.mp4,B,eat"
     assert not sign_of_several_labels(dataset(tmp_path, table))
     assert labels(dataset(tmp_path, table, columns={"reference": "A"})) == ["walk", "eat", ""]
     assert labels(dataset(tmp_path, table, columns={"observer": "rater"})) == ["talk", "eat", ""]
-    with pytest.raises(DatasetError, match="a has several labels"):
+    with pytest.raises(DatasetError, match=r"there is no observer 'C'; .* names 'A', 'B'"):
         labels(dataset(tmp_path, table, columns={"reference": "C"}))
-    assert "the reference 'C' is ignored, as its observers are 'A', 'B'" in caplog.text
+    assert labels(dataset(tmp_path, "video,label\na.mp4,walk", columns={"reference": "C"}))[0] == "walk"
 
 
 @pytest.mark.parametrize(
