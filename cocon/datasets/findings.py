@@ -87,7 +87,6 @@ def check_videos(
     duplicates = _same_files(videos) if settings.own else []
     findings = [
         *against_official(settings, videos),
-        *_single_chosen_class(settings),
         *_spelling_faults(_labels_of(settings, videos)),
         *_table_notes(settings, videos),
     ]
@@ -253,11 +252,6 @@ def against_official(settings: Any, videos: Sequence[Video]) -> Iterator[Finding
             yield Finding(
                 f"split {split} does not have {train} train and {test} test videos of {named(deviating)}"
             )
-
-
-def _single_chosen_class(settings: Any) -> Iterator[Finding]:
-    if len(settings.chosen_classes) == 1:
-        yield Finding("the key 'classes' names one class, so every answer is right; name two or more")
 
 
 def _label_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:

@@ -45,8 +45,13 @@ def check_labels(settings: Any, videos: Sequence[Video]) -> None:
 
     Raises:
         DatasetError: a split is missing, or a split or class lacks training or test videos, or a class is
-            tested in only some splits. In a user's own data set, a class may lack test videos.
+            tested in only some splits. In a user's own data set, a class may lack test videos. Or the key
+            ``classes`` leaves a single class.
     """
+    if len(settings.chosen_classes) == 1:
+        raise DatasetError(
+            "the key 'classes' names one class, so there is nothing to classify", "name two or more"
+        )
     if why_no_accuracy(settings, videos) and (has_classes(videos) or is_untrimmed(settings)):
         return
     splits = evaluated_splits(settings, videos)

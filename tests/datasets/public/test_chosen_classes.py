@@ -6,6 +6,8 @@ import pytest
 from cocon.datasets.check import check
 from cocon.datasets.findings import against_official, check_videos
 from cocon.datasets.registry import is_part, list_videos, source
+from cocon.datasets.split_checks import check_labels
+from cocon.errors import DatasetError
 from cocon.planning.amount import roles_of
 from tests.datasets.cases import KINETICS_HEADER, put, refusal, section
 
@@ -60,10 +62,11 @@ def test_all_official_classes_are_no_part(shared_data: Path, kind: str) -> None:
     assert is_part(section(kind, classes=names[1:], **keys))
 
 
-def test_a_single_class_gets_a_warning(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_single_class_can_be_pretrained_on_but_not_evaluated(tmp_path: Path) -> None:
     part = copy_of("ucf101", tmp_path, "Wave")
     check_videos("part", part, list_videos(part), 1.0)
-    assert "the key 'classes' names one class" in caplog.text
+    with pytest.raises(DatasetError, match="the key 'classes' names one class"):
+        check_labels(part, list_videos(part))
 
 
 def test_the_check_passes_over_the_files_of_other_classes(tmp_path: Path, capsys: Any) -> None:
