@@ -20,7 +20,7 @@ from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.preview import preview
 from cocon.errors import ConfigError
 from cocon.text.terminal import aligned, duration, printable, say
-from cocon.timelines.marking.saved_marks import warn_of_unused_marks
+from cocon.timelines.marking.saved_marks import check_marks_are_used
 from cocon.timelines.motifs.names import read_motif_names
 from cocon.timelines.motifs.result import MOTIFS, former_motifs
 from cocon.timelines.recordings.events import NONE, Event, read_events
@@ -71,7 +71,7 @@ class RecordingsGuide(Guide):
         say(f"{settings}: now with a finer time step")
 
     def check_table(self, section: FolderDataset, listing: Listing, choices: Choices) -> None:
-        """Also check the options of motifs, and warn of saved marks that the table lacks."""
+        """Also check the options of motifs, and that the table has the saved marks."""
         assert isinstance(listing, Untrimmed)
         if choices.motifs:
             check_motifs_possible(section, listing)
@@ -82,7 +82,7 @@ class RecordingsGuide(Guide):
                 f"{self.name} has no motifs to name", "they need recordings without events, and --motifs K"
             )
         super().check_table(section, listing, choices)
-        warn_of_unused_marks(self.results, section, dry_run=choices.dry_run)
+        check_marks_are_used(self.results, section, dry_run=choices.dry_run)
 
     def _check_names(self, table: Path) -> None:
         """Raise DatasetError if the names of motifs have a fault, and warn if their motifs are not there."""

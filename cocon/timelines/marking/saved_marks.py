@@ -89,13 +89,18 @@ def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
     return replace(joined, answered=_answered(joined, _last_times([*of_project, *tables.values()])))
 
 
-def warn_of_unused_marks(results: Path, settings: FolderDataset, *, dry_run: bool) -> None:
-    """Warn if the table of a run lacks saved marks, and name or write a table that has them all.
+def check_marks_are_used(results: Path, settings: FolderDataset, *, dry_run: bool) -> None:
+    """Check that the table of a run has all saved marks, or else name or write a table that has them.
+
+    Marks that were saved before that table may have been taken out on purpose, so they only get a warning.
 
     Args:
         results: ``results/<name>``.
         settings: those of the data set, with the table of this run.
         dry_run: whether nothing may be written.
+
+    Raises:
+        DatasetError: the table lacks marks that were saved after it.
     """
     paths = _other_tables(settings.table, [Path()])
     if not (paths or _states(results) or _is_from_page(settings.table)):
@@ -108,16 +113,40 @@ def warn_of_unused_marks(results: Path, settings: FolderDataset, *, dry_run: boo
         return
     others = {path: saved.events for path, saved in tables.items()}
     joined = _joined(recordings, [*others.values(), last_state])
-    if unused := _lacking(recordings.events, joined.events):
-        complete = next((path for path, events in others.items() if set(events) >= set(joined.events)), None)
-        advice = "without -n, it writes a table that has all marks"
-        if complete or not dry_run:
-            name = printable(shlex.quote(str(complete or _write_joined(joined))))
-            advice = f"--table {name} has all marks. To discard them, move away the tables that have them"
-        log.warning("this run does not use %s that were marked and saved; %s", _duration(unused), advice)
+    unused = _lacking(recordings.events, joined.events)
+    advice = _advice_on_all_marks(joined, others, dry_run=dry_run) if unused else ""
     if not dry_run:
         with contextlib.suppress(OSError, CoConError):
             _note_state(results, recordings, settings.table, others)
+    if unused:
+        _refuse_later_marks(recordings, others, _written_at(settings.table, results), advice)
+        log.warning(
+            "this run does not use %s that were marked and saved; %s. To discard them, move away the tables "
+            "that have them",
+            _duration(unused),
+            printable(advice),
+        )
+
+
+def _advice_on_all_marks(joined: Recordings, others: Mapping[Path, list[Event]], *, dry_run: bool) -> str:
+    """Name a table that has all ``joined`` marks. Unless one of the ``others`` has them, it is written."""
+    complete = next((path for path, events in others.items() if set(events) >= set(joined.events)), None)
+    if dry_run and not complete:
+        return "without -n, the run writes a table that has all marks"
+    return f"--table {shlex.quote(str(complete or _write_joined(joined)))} has all marks"
+
+
+def _refuse_later_marks(
+    recordings: Recordings, others: Mapping[Path, list[Event]], written: float, advice: str
+) -> None:
+    """Raise DatasetError if a user has saved further marks since the project's table was ``written``."""
+    for path, events in others.items():
+        is_later = path.stat().st_mtime > written and not path.name.startswith(_JOINED)
+        if is_later and (unused := _lacking(recordings.events, events)):
+            raise DatasetError(
+                f"this run would not use {_duration(unused)} that were marked since and saved in {path}",
+                f"{advice}; to go on without them, move {path} into another folder",
+            )
 
 
 def _is_from_page(table: Path | None) -> bool:

@@ -30,6 +30,7 @@ from cocon.datasets.columns import PROJECT
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import write_manifest
 from cocon.datasets.own.table_owner import read_settings
+from cocon.errors import DatasetError
 from cocon.labelling.suggestions import suggest
 from cocon.timelines.annotations import NONE
 from cocon.timelines.recordings.listing import list_untrimmed
@@ -177,6 +178,23 @@ def test_overwritten_marks_are_offered_in_a_table_until_that_is_deleted(
     assert marks_in(list(csv.DictReader(joined.read_text().splitlines()))) == sorted(anns + bobs)
     joined.unlink()
     assert marks_in(next_page()["rows"]) == bobs
+
+
+@pytest.mark.usefixtures("project")
+def test_a_run_stops_rather_than_leave_out_the_latest_marks() -> None:
+    first = save(next_page(), {0}, "labels.csv")
+    with pytest.raises(DatasetError, match=r"would not use 4\.0 s .* in labels\.csv"):
+        start_run()
+    start_run("labels.csv")
+    os.utime("labels.csv", (1e9, 1e9))
+    both = save(next_page(), {0}, "labels (1).csv")
+    with pytest.raises(DatasetError, match=r"would not use 4\.0 s") as refusal:
+        start_run("labels.csv")
+    assert refusal.value.hint.startswith("--table 'labels (1).csv' has all marks")
+    Path("aside").mkdir()
+    Path("labels (1).csv").rename("aside/labels.csv")
+    assert start_run() == first
+    assert start_run("aside/labels.csv") == both
 
 
 @pytest.mark.usefixtures("project")
