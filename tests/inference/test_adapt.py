@@ -177,6 +177,15 @@ def test_a_bundle_stays_a_bundle_and_an_adapted_model_becomes_one(capfd: Capture
     assert labels_by("shipped.old") == CLASSES
 
 
+def test_a_bundle_that_was_adapted_to_other_footage_is_kept() -> None:
+    shutil.copytree("ward", "hall")
+    for footage in ("ward", "ward", "hall"):
+        assert not Path("shipped.old").exists()
+        assert adapt(footage, output=f"for_{footage}") == 0
+        assert cocon("model", "--bundle", f"for_{footage}", "--output", "shipped") == 0
+    assert Path("shipped.old/model.json").read_text() == Path("for_ward/model.json").read_text()
+
+
 @pytest.mark.parametrize("has_list", [True, False])
 @pytest.mark.parametrize("kind", ["adaptation", "bundle", "model", "export"])
 def test_foreign_files_and_the_own_input_stay_in_a_replaced_folder(

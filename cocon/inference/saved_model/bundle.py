@@ -117,7 +117,7 @@ def _check_same_project(config: ModelConfig, output: Path) -> bool:
     Many data sets are called ``videos``, so an earlier training must also share most of its classes.
 
     Returns:
-        Whether the folder has an adapted model, and the new one is not adapted.
+        Whether the folder has a model that was adapted to footage, and the new one was not adapted to that.
     """
     try:
         former = read_object(output / NAME)
@@ -134,14 +134,11 @@ def _check_same_project(config: ModelConfig, output: Path) -> bool:
             "give another --output",
         )
     if adaptation := former.get("adaptation"):
-        log.warning(
-            "%s has a model that was adapted to %s, which is replaced", output, adaptation.get("footage")
-        )
-    elif config.adaptation:
-        log.warning("%s has a bundle that is not adapted, which is replaced", output)
-    else:
-        log.warning("%s has a bundle of another training on %s, which is replaced", output, config.dataset)
-    return bool(adaptation) and not config.adaptation
+        footage = adaptation.get("footage")
+        log.info("%s has a model that was adapted to %s, which is replaced", output, footage)
+        return not config.adaptation or config.adaptation.footage != footage
+    log.info("%s has an earlier bundle of %s, which is replaced", output, config.dataset)
+    return False
 
 
 def _keep_adapted_copy(bundle: Path) -> None:
@@ -152,7 +149,7 @@ def _keep_adapted_copy(bundle: Path) -> None:
             if (bundle / name).is_file():
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(bundle / name, folder / name)
-    log.warning("the adapted model is kept as %s", kept)
+    log.info("the adapted model is kept as %s", kept)
 
 
 def _warn_of_plugins(config: ModelConfig) -> None:
