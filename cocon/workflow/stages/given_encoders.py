@@ -23,13 +23,15 @@ log = logging.getLogger(__name__)
 
 _HINT = "`encoders` takes a copy of the folder results/<name>/pretrain of another project"
 _START_HINT = "`start_from` takes a model, or a folder results/<name>/pretrain/<pretraining>"
+#: The keys of ``network`` that say how it was trained, and not how it is built.
+_OF_TRAINING = {"dropout", "weights"}
 
 
 def check_given(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:
     """Check the given encoders that a target needs, and warn if they were trained with other settings.
 
     Raises:
-        CheckpointError: a file is missing, or holds something else.
+        CheckpointError: a file is missing, holds something else, or has another network than the recipe.
     """
     config = project.config
     compared = [view for view in config.teaching_views_of(dataset) if view_named(view).is_encoded]
@@ -63,11 +65,14 @@ def check_start(project: Project, dataset: str) -> None:
             raise CheckpointError(
                 f"{path} is not an encoder of {view} that can be trained further", _START_HINT
             )
-        if differing := _differences(metadata, network_settings(network, [view])):
-            raise CheckpointError(
-                f"{path} is a different network: {differing}", "give your recipe its values"
-            )
+        _check_network(path, metadata, network_settings(network, [view])["network"])
         _warn_of_other_settings(project, dataset, path, metadata)
+
+
+def _check_network(path: Path, metadata: Document, network: Document) -> None:
+    """Raise a CheckpointError if an encoder was built with other values of these keys of ``network``."""
+    if differing := _differences(metadata, {"network": network}):
+        raise CheckpointError(f"{path} is a different network: {differing}", "give your recipe its values")
 
 
 def _check_views_of_model(folder: Path, views: Iterable[str]) -> None:
@@ -96,6 +101,11 @@ def _check_file(project: Project, dataset: str, pretraining: str, view: str) -> 
         raise CheckpointError(
             f"{path} is not an encoder of {view} that was pretrained by {pretraining}", _HINT
         )
+    # The untrained baseline, the report and the choice of the paper's figures all follow the recipe.
+    network = project.config.recipe_of(project.config.trained_on(dataset)).network
+    values = network_settings(network, [view])["network"]
+    architecture = {key: value for key, value in values.items() if key not in _OF_TRAINING}
+    _check_network(path, metadata, architecture)
     _warn_of_other_settings(project, dataset, path, metadata)
 
 

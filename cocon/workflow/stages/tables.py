@@ -189,10 +189,14 @@ def page(project: Project, dataset: str) -> Job:
     section = config.datasets[dataset]
     views = config.encoded_views_of(dataset, in_training=True)
     untested = why_no_accuracy(section, project.lists.videos(dataset))  # so no row names a pretraining
+    # With `pretrain_on`, the encoders are built and trained by the recipe of that data set.
+    trained_by = config.recipe_of(config.trained_on(dataset))
+    of_encoders = {"network": trained_by.network, "pretraining": trained_by.pretraining}
+    recipe = config.recipe_of(dataset).model_copy(update=of_encoders)
     settings = {
         "kind": section.kind,
         "recipe_name": section.recipe,
-        "recipe": shown_in_report(config.recipe_of(dataset), views),
+        "recipe": shown_in_report(recipe, views),
         "seed": config.seed,
     }
     return project.job(

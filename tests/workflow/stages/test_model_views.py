@@ -1,13 +1,16 @@
 """What the jobs of a data set read when its model may use only some views, or borrows its encoders."""
 
+import json
 from pathlib import Path
 from typing import Any
 
 import pytest
 from pydantic import ValidationError
+from safetensors.numpy import save_file
 
 from cocon.config.keys_read import defaults_of, differences
 from cocon.config.schema import Config
+from cocon.errors import CheckpointError
 from cocon.workflow.checks.trial import goals_of
 from cocon.workflow.checks.used_encoders import warnings_of_pretrain_on
 from cocon.workflow.project import Project
@@ -54,6 +57,32 @@ def test_borrowed_encoders_name_the_settings_that_they_did_not_learn_with() -> N
     assert "clip.stride 3 (here 1)" in warnings_of(
         config_with(datasets=datasets, recipes=recipes), "eval_other"
     )
+
+
+def test_the_report_shows_how_borrowed_encoders_were_built_and_trained() -> None:
+    recipes = {
+        "r": {"network": {"width": 8}, "pretraining": {"stage1": {"epochs": 7}}},
+        "other": {"network": {"width": 16}, "clip": {"stride": 1}},
+    }
+    datasets = {"demo": DEMO, "other": DEMO | {"recipe": "other", "pretrain_on": "demo"}}
+    shown = tables.page(Project(config_with(datasets=datasets, recipes=recipes)), "other").depends["recipe"]
+    assert shown["network"] == {"width": 8}
+    assert shown["pretraining"]["stage1"]["epochs"] == 7
+    assert shown["clip"]["stride"] == 1
+
+
+def test_given_encoders_need_the_network_of_the_recipe_but_not_its_training() -> None:
+    def check(**network: Any) -> None:
+        config = demo_with({"network": network}, views=["rgb"], encoders="theirs")
+        encoders.check_training(Project(config), "demo", ["cocon"])
+
+    theirs: dict[str, Any] = {"kind": "encoder", "pretraining": "cocon", "view": "rgb"}
+    theirs |= {"network": {"width": 8, "dropout": 0.3, "weights": "kinetics400"}}
+    Path("theirs/cocon").mkdir(parents=True)
+    save_file({}, "theirs/cocon/rgb.safetensors", {"cocon": json.dumps(theirs)})
+    check(width=8)
+    with pytest.raises(CheckpointError, match=r"different network: network\.width 8 \(here 16\)"):
+        check(width=16)
 
 
 def test_all_views_teach_on_the_framing_of_the_model() -> None:
