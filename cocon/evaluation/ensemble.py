@@ -196,7 +196,7 @@ def best_views(
         for subset_hits, subset in zip(hits, subsets, strict=True):
             subset_hits += fuse(subset).hits().tolist()
     if not hits[0]:
-        log.warning("the training videos come from too few groups to choose views: all are in the ensemble")
+        log.info("the training videos come from too few groups to choose views: all are in the ensemble")
         return views
     accuracies_S = np.mean(hits, axis=1)
     best = accuracies_S.max()

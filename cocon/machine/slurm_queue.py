@@ -148,7 +148,7 @@ def cancel_jobs(folder: Path, clusters: Collection[str] = (OWN_CLUSTER,)) -> lis
     cancelled = _cancel_once(folder, clusters)
     if not cancelled:
         return []
-    log.warning("waiting for the end of cancelled SLURM jobs: %s", " ".join(cancelled))
+    log.info("waiting for the end of cancelled SLURM jobs: %s", " ".join(cancelled), extra={"decision": True})
     deadline = time.monotonic() + _PATIENCE
     while left := _cancel_once(folder, clusters):
         if time.monotonic() > deadline:

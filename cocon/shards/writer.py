@@ -101,7 +101,7 @@ class ShardWriter:
             self._reuse_finished_videos()
             self._exit_stack = stack.pop_all()
         if self.codec == "dct" and self.pending:
-            log.warning("%s: the codec dct is only read; new videos are stored as JPEG", self.path)
+            log.info("%s: the codec dct is only read; new videos are stored as JPEG", self.path)
         return self
 
     def __exit__(self, *error: Any) -> None:
@@ -127,7 +127,7 @@ class ShardWriter:
         rows = [VideoInfo(**read_json(row)) for row in row_files]
         if not self._has_same_settings(rows):
             if rows:
-                log.warning(
+                log.info(
                     "%d finished videos in %s have other settings, or none that are known: all are extracted "
                     "again",
                     len(rows),

@@ -51,6 +51,7 @@ def test_an_old_project_keeps_its_videos_and_new_ones_are_jpeg(
     output = Output(Rgb(RgbExtraction(short_side=36, codec="dct")), path)
     assert (extract(videos, [output]).frames, caplog.messages) == (0, [])
 
+    caplog.set_level("INFO", "cocon.shards.writer")
     added = {"new": videos["bow/bow_s01_t1"]}
     assert extract(added | videos, [output]).frames == 18
     assert caplog.messages == [f"{path}: the codec dct is only read; new videos are stored as JPEG"]

@@ -162,6 +162,7 @@ def test_work_of_other_settings_or_files_is_dropped(
     files = {"sources": dict.fromkeys("ab", FileState(7, 9 * MS))}
     run(path, ["a", "b"], finish, **files)
     assert not caplog.records
+    caplog.set_level("INFO", "cocon.shards.writer")
     assert run(path, ["a", "b"], **files | change) == ["a", "b"]
     assert ("2 finished videos" in caplog.text) == (warned and not finish)
 

@@ -235,7 +235,7 @@ def _unpack_part(part: Part, store: Path, folder: Path, placer: _FilePlacer, kee
         others = tuple(archive for archive in part if archive.name != path.name)
         if not others:
             raise
-        log.warning("%s; trying %s in its place", error.message, others[0].name)
+        log.info("%s; trying %s in its place", error.message, others[0].name)
         receipt = _unpack_part(others, store, folder, placer, keep)
     else:
         os.sync()
