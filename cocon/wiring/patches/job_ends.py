@@ -4,6 +4,10 @@ The executor waits for ever for a job that is not requeued after a pre-emption o
 the controller has forgotten, or that can never start. It drops all jobs if its queries fail. At Ctrl-C it
 misses those that it is just asking about, submits those that it has lined up, and sleeps until its next
 query.
+
+With the patch, a forgotten job counts as finished if it has written its results and their record, and is
+retried otherwise. A job that can never start stops the run, unless it names several partitions: that only
+gives a warning.
 """
 
 import shutil

@@ -2,6 +2,10 @@
 
 The executor has no setting for this. To it, every failure of sbatch is one of the job, which is then tried
 again at once and with more memory, until its attempts are used up.
+
+With the patch, a job is offered again at least once a minute while the controller is busy or down, or the
+user's queue is full. A job whose answer was lost is not sent twice. Any other refusal, also that of a retry's
+larger request, is printed and counts as a failed attempt.
 """
 
 import logging
