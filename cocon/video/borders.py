@@ -5,6 +5,9 @@ straight, sharp edge. A night sky lacks the second bar; a dark room and the back
 the edge. A few frames tell where they may be, and :mod:`cocon.video.empty_borders` checks that in all frames.
 ``benchmarks/borders.py`` counts the borders that are found and missed.
 
+A blurred copy of the video in the place of bars is not found, nor are some bars around very dark videos.
+Depth of more than 8 bit, and a region that the user has named, such as an arena, are left as they are.
+
 Axes: T frames; L lines, which are rows or columns counted from the outside; P pixels along a line.
 """
 

@@ -3,6 +3,9 @@
 A plain wall looks like a border until somebody walks in front of it. A person who keeps still cannot be told
 from a logo, so borders must be empty, and not only unchanged.
 
+The check decodes a file with bars once more, and as a whole even if only a range of it is needed. The result
+for a file of over two minutes is kept in ``borders/`` of the cache.
+
 Axes: H and W count cells, which are squares of a few pixels whose mean has little noise.
 """
 

@@ -99,7 +99,7 @@ def test_an_interpreter_can_be_given_for_what_needs_a_package_or_a_gpu():
 
 
 def test_every_entry_is_documented(repository: Path):
-    text = (repository / "docs" / "backends.md").read_text()
+    text = (repository / "docs" / "views.md").read_text()
     rows = re.findall(r"^\| ([a-z, ]+) \| `(\w+)` \|", text, re.M)
     documented = {(view, name) for views, name in rows for view in views.split(", ")}
     assert documented == {(entry.view, entry.name) for entry in ENTRIES}
