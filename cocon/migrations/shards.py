@@ -1,6 +1,12 @@
 """Upgrades what a shard says of itself, and the work folder of an unfinished one.
 
 The frames stay as they are. :mod:`cocon.migrations.dct` decodes those of the first codec.
+
+Version 2 of the format is read everywhere. Its attributes have strings of variable length, and it lacks
+``frames/xxh64``, ``videos/nobody`` and the columns about the source file (``source_bytes``,
+``source_modified``, ``source_sha256``). So only ``cocon shards verify`` finds damaged frames, by
+``videos/crc32``; only ids are compared with a manifest; and a shard is up to date while it is newer than all
+of its videos.
 """
 
 import contextlib

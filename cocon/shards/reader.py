@@ -6,7 +6,9 @@ Readers take no HDF5 lock and survive fork and spawn, so all data loader workers
     frames_THWC = shards.read(video_id, [0, 1, 2])
 
 Checksums detect accidental damage. Crafted files are guarded against too: nothing outside the file is read,
-and no allocation is larger than the file justifies.
+and no allocation is larger than the file justifies. A reader refuses external storage and links, virtual
+datasets, filters, inconsistent columns, negative numbers, repeated ids, more than 2^30 bytes besides the
+frames, and frames of more than 2^26 pixels.
 """
 
 import json
@@ -68,6 +70,10 @@ def close_files() -> None:
 
 class Shard:
     """The reader of one shard. It keeps the tables in memory, and can be pickled and forked.
+
+    Threads may share it. A process keeps at most 128 shards open. If a shard is replaced, processes that have
+    it open read on in the old file, and other processes get an error. ``videos`` has a
+    :class:`~cocon.shards.format.VideoInfo` by id, and ``view`` and ``codec`` are the file's attributes.
 
     Attributes:
         parameters: the settings of its extraction.

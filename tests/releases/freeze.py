@@ -30,7 +30,7 @@ from tests.test_documented_commands import BLOCK, HEADING, IN_BLOCKS, IN_SENTENC
 PAGES = [REPOSITORY / "README.md", *sorted(REPOSITORY.glob("docs/*.md"))]
 PAGES.remove(REPOSITORY / "docs/upgrade.md")
 #: Its programs use nothing of ours; tests/shards/test_specification.py runs them.
-WITHOUT_PROGRAMS = "shard_format.md"
+WITHOUT_PROGRAMS = "outputs.md"
 OF_USERS = re.compile(r"(cocon|view-extractors|snakemake) |pip install .*(\.\[|cocon)")
 
 

@@ -1,4 +1,4 @@
-"""The snippets of docs/shard_format.md read what the shards hold, without our reader."""
+"""The snippets of docs/outputs.md read what the shards hold, without our reader."""
 
 import re
 import zlib
@@ -21,8 +21,8 @@ from tests.shards.written import MASKS, PICTURES, recorded, write_shard
 
 def snippet(repository: Path, codec: str) -> dict[str, Any]:
     """Run the Python that reads a frame, then that under the codec's heading; returns their variables."""
-    text, names = (repository / "docs" / "shard_format.md").read_text(), {}
-    for heading in ("## Frames", f"### `{codec}`"):
+    text, names = (repository / "docs" / "outputs.md").read_text(), {}
+    for heading in ("### Frames", f"#### `{codec}`"):
         exec(re.findall(rf"^{heading}$.*?```python\n(.*?)```", text, re.S | re.M)[0], names)
     return names
 
