@@ -395,10 +395,11 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       # pretraining.augmentation.pose_flip is 0, or evaluation.learn_direction finds a direction [plain or temporal]
       pooling: plain
     network:  # An encoder, a one-layer ConvGRU and a predictor.
-      # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); s3d: S3D (Xie et al.
-      # 2018); keypoint_mlp: Keypoint MLP (after Yang et al. 2019); convnet: 2D ConvNet (projection head of Chen et al.
-      # 2020); stacked_convnet: 2D ConvNet on stacked frames (frame differences of Wang et al. 2016); tcn: Temporal
-      # ConvNet (Pavllo et al. 2019) [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet, stacked_convnet or tcn]
+      # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); r3d_18: R3D-18 (Tran et
+      # al. 2018); mc3_18: MC3-18 (Tran et al. 2018); s3d: S3D (Xie et al. 2018); keypoint_mlp: Keypoint MLP (after Yang
+      # et al. 2019); convnet: 2D ConvNet (projection head of Chen et al. 2020); stacked_convnet: 2D ConvNet on stacked
+      # frames (frame differences of Wang et al. 2016); tcn: Temporal ConvNet (Pavllo et al. 2019) [resnet2d3d,
+      # r2plus1d_18, r3d_18, mc3_18, s3d, keypoint_mlp, convnet, stacked_convnet or tcn]
       encoder: resnet2d3d
       # residual blocks per stage, of resnet2d3d only: 2 2 2 2 is ResNet-18, 3 4 6 3 ResNet-34 [list of 4, each integer
       # ≥ 1]
@@ -413,8 +414,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       signal_encoder: tcn  # the encoder of the tracks and sensors of clips: tcn, or a plugin's
       views:  # encoder, layers and width of single views, where they differ
         rgb:  # Overrides for the network of one view; D is common to all views, since L_sim compares them.
-          # null: the value shared by all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet, stacked_convnet or
-          # tcn or null]
+          # null: the value shared by all views [resnet2d3d, r2plus1d_18, r3d_18, mc3_18, s3d, keypoint_mlp, convnet,
+          # stacked_convnet or tcn or null]
           encoder: null
           # residual blocks per stage, of resnet2d3d only; null: the value shared by all views [list of 4, each integer
           # ≥ 1 or null]

@@ -81,6 +81,18 @@ class TemporalConv(TapwiseConv):
         super().__init__(inputs, outputs, (size, 1, 1), (stride, 1, 1))
 
 
+def convolutions_2d(inputs: int, outputs: int, stride: int) -> tuple[nn.Module, nn.Module]:
+    """Return the two 3x3 convolutions of a residual block of frames."""
+    first = nn.Conv2d(inputs, outputs, 3, stride=stride, padding=1, bias=False)
+    return first, nn.Conv2d(outputs, outputs, 3, padding=1, bias=False)
+
+
+def convolutions_3d(inputs: int, outputs: int, stride: int) -> tuple[nn.Module, nn.Module]:
+    """Return the two 3x3x3 convolutions of a residual block over space and time."""
+    first = TapwiseConv(inputs, outputs, (3, 3, 3), (stride, stride, stride))
+    return first, TapwiseConv(outputs, outputs, (3, 3, 3), (1, 1, 1))
+
+
 class ResidualBlock(nn.Module):
     """Two convolutions with batch norm and a residual connection, of frames or over space and time.
 

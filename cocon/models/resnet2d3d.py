@@ -10,9 +10,8 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from cocon.config.schema import Network
-from cocon.models.conv3d import TapwiseConv
 from cocon.models.encoder import EncoderNetwork
-from cocon.models.layers import Conv7x7, initialise, residual_stages
+from cocon.models.layers import Conv7x7, convolutions_2d, convolutions_3d, initialise, residual_stages
 
 
 class Stem(nn.Module):
@@ -49,7 +48,7 @@ class ResNet2d3d(EncoderNetwork):
     def __init__(self, channels: int, layers: Sequence[int], width: int, features: int) -> None:
         super().__init__(channels, features)
         self.stem = Stem(channels, width)
-        kinds = 2 * [(_3x3, nn.BatchNorm2d)] + 2 * [(_3x3x3, nn.BatchNorm3d)]
+        kinds = 2 * [(convolutions_2d, nn.BatchNorm2d)] + 2 * [(convolutions_3d, nn.BatchNorm3d)]
         self.stage1, self.stage2, self.stage3, self.stage4 = residual_stages(kinds, layers, width, features)
         self.apply(initialise)
 
@@ -66,13 +65,3 @@ class ResNet2d3d(EncoderNetwork):
         channels = (network.width, 2 * network.width, 4 * network.width, network.features)
         taps = (9, 9, 27, 27)
         return sum(n * c * c * k for n, c, k in zip(network.layers, channels, taps, strict=True))
-
-
-def _3x3(inputs: int, outputs: int, stride: int) -> tuple[nn.Module, nn.Module]:
-    first = nn.Conv2d(inputs, outputs, 3, stride=stride, padding=1, bias=False)
-    return first, nn.Conv2d(outputs, outputs, 3, padding=1, bias=False)
-
-
-def _3x3x3(inputs: int, outputs: int, stride: int) -> tuple[nn.Module, nn.Module]:
-    first = TapwiseConv(inputs, outputs, (3, 3, 3), (stride, stride, stride))
-    return first, TapwiseConv(outputs, outputs, (3, 3, 3), (1, 1, 1))

@@ -1,7 +1,7 @@
 """Translates state dicts between our networks and the same networks of other code bases, both ways.
 
 Theirs differ in names, and in that every convolution of an encoder is 3D. The names are those of
-``torchvision.models.video`` (0.28).
+``torchvision.models.video`` (0.28), and of ``backbone/`` in github.com/TengdaHan/DPC.
 """
 
 import re
@@ -106,9 +106,17 @@ _S3D = (
 
 TORCHVISION: dict[str, Naming] = {
     "r2plus1d_18": Naming(((r"^stem\.1\.", "stem.4."), (r"^stem\.0\.", "stem."), *_VIDEO_RESNET)),
+    "r3d_18": Naming(_VIDEO_RESNET),
+    "mc3_18": Naming(_VIDEO_RESNET),
     "s3d": Naming(_S3D, extra_epsilon=1e-3 - 1e-5),
 }
 """The encoders that torchvision has too, under the same name. Its networks end with a ReLU and a head."""
 
 TORCHVISION_HEADS = ("fc.", "classifier.")
 """How the names of the tensors of torchvision's classifiers begin."""
+
+DPC_ENCODER = Naming(((r"^stem\.(conv|norm)\.", r"\g<1>1."), (r"norm(\d)\.", r"bn\1."), *_STAGES))
+"""The 2D3D-ResNet of DPC, whose code MemDPC and the authors of CoCon have taken over."""
+
+DPC_AGGREGATOR = Naming(((r"^candidate", "out"), (r"\.", "_gate.")), dimensions=4)
+"""The only cell of their ConvGRU."""

@@ -103,6 +103,22 @@ ENCODERS: dict[str, EncoderEntry] = {
         published_features=512,
         activations=11.9,
     ),
+    "r3d_18": EncoderEntry(
+        "cocon.models.video_resnet:R3d18",
+        "R3D-18",
+        "Tran et al. 2018, arXiv 1711.11248",
+        stride=16,
+        reads=("width",),
+        activations=3.2,
+    ),
+    "mc3_18": EncoderEntry(
+        "cocon.models.video_resnet:Mc318",
+        "MC3-18",
+        "Tran et al. 2018, arXiv 1711.11248",
+        stride=16,
+        reads=("width",),
+        activations=4.4,
+    ),
     "s3d": EncoderEntry(
         "cocon.models.s3d:S3d",
         "S3D",

@@ -15,6 +15,8 @@ from cocon.registry.encoders import ENCODERS, SHAPE
 SMALL = {
     "resnet2d3d": Network(layers=(1, 1, 1, 1), width=4, features=8),
     "r2plus1d_18": Network(encoder="r2plus1d_18", width=4, features=8),
+    "r3d_18": Network(encoder="r3d_18", width=4, features=8),
+    "mc3_18": Network(encoder="mc3_18", width=4, features=8),
     "s3d": Network(encoder="s3d", width=8, features=8),
     "keypoint_mlp": Network(encoder="keypoint_mlp", width=1, features=8),
     "convnet": Network(encoder="convnet", width=4, features=8),
@@ -38,7 +40,7 @@ def test_the_schema_knows_every_encoder() -> None:
 )
 def test_any_number_and_size_of_frames(name: str, frames: int, pixels: int) -> None:
     size = ENCODERS[name].locations(pixels)
-    assert size == (1 if name in FLAT else math.ceil(pixels / (16 if name == "r2plus1d_18" else 32)))
+    assert size == (1 if name in FLAT else math.ceil(pixels / (16 if name.endswith("_18") else 32)))
     assert build_encoder(1, SMALL[name])(torch.randn(2, 1, frames, pixels, pixels)).shape == (
         2,
         8,

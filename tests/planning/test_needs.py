@@ -30,7 +30,7 @@ def needs_of(clips: int, keys: dict[str, Any] | None = None, *, cluster: bool = 
 @pytest.mark.parametrize(
     "network",
     [{}, {"layers": [3, 4, 6, 3]}, {"layers": [1, 1, 1, 1], "width": 16}]
-    + [{"encoder": name} for name in ("r2plus1d_18", "s3d", "convnet")],
+    + [{"encoder": name} for name in ("r2plus1d_18", "r3d_18", "mc3_18", "s3d", "convnet")],
     ids=str,
 )
 def test_activations_are_those_that_torch_counts(network: dict[str, Any]) -> None:

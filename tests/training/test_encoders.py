@@ -20,6 +20,8 @@ from tests.training.small import CLIP, Job, assert_resumes, info_of, run
 SHAPES: dict[str, dict[str, Any]] = {
     "resnet2d3d": {"layers": [1, 1, 1, 1], "width": 8},
     "r2plus1d_18": {"width": 2},
+    "r3d_18": {"width": 2},
+    "mc3_18": {"width": 2},
     "s3d": {"width": 4},
     "keypoint_mlp": {"width": 2},
     "convnet": {"width": 2},
