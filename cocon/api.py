@@ -166,7 +166,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         Args:
             videos: without ``y`` a folder with a folder per class, or a table with labels.
             y: a label per video; None or "" for a video that is only pretrained on. For several labels per
-                video, an indicator matrix (N, C), or a list or a set of labels for each.
+                video, an indicator matrix (N, C), or a list or a set of labels for each. The columns of a
+                ``DataFrame`` count by name, or by position where the model or the frame has only numbers.
             groups: a person or recording per video; the videos of a group are held out together.
             table: the labels or events of the folder ``videos``, as for ``cocon run FOLDER --table FILE``.
             columns: where either table has unusual names, as ``--column`` says: ``{"label": "Verhalten"}``.

@@ -31,6 +31,21 @@ from cocon.text.terminal import aligned, printable, say
 if TYPE_CHECKING:
     from cocon.inference.adaptation.adapt import Outcome
 
+_RULES = """footage:
+  Folders and tables give labels as for `cocon predict --evaluate`, but a video that matches no class counts
+  as unlabelled. Of a table with training rows, only these rows are read. Unless every class has a label,
+  adapting needs eight clips, and two per class. It refuses footage in which nothing varies, and fully
+  labelled footage that lacks half of the classes. A video is cut into clips if it is longer than both 10 s
+  and four training clips. At most 2,000 clips are read, or for a model of recordings 40 minutes.
+
+the new model:
+  The features are centred on the new clips, and the linear classifier learns your labels and its own
+  pseudo-labels. Embeddings and search stay the same. If the model sees no clear difference from its
+  training, it keeps its answers, except for what your labels correct. After a training on two or three
+  persons, new persons in the same room can pass for another place.
+  Adapting an adapted model starts again from the trained classifier, so give all footage each time. The
+  accuracy in the card is still that of the training's camera. A bundle gives a bundle, and needs torch only
+  if its predictions do. On Windows, this command needs WSL, but the new model does not."""
 _EXAMPLES = """examples:
   cocon adapt ward_b/ --model results/videos/model --output ward_b_model
   cocon adapt monday.mp4 acted/ --model results/videos/model --output ward_b_model   # acted/fall/a.mp4"""
@@ -39,7 +54,7 @@ _EXAMPLES = """examples:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
-    parser.epilog = _EXAMPLES
+    parser.epilog = f"{_RULES}\n\n{_EXAMPLES}"
     add = parser.add_argument
     add("videos", nargs="+", metavar="VIDEO", help="video files, folders or tables of one camera or place")
     add("--model", type=Path, required=True, metavar="FOLDER", help="results/<name>/model, or a bundle")

@@ -30,9 +30,29 @@ from cocon.inference.commands.arguments import IncompleteError, add_jobs, machin
 if TYPE_CHECKING:
     from cocon.inference.embedding import EmbeddingSpace
 
+_FORMAT = """the vector of a view:
+  --encoder            the mean of the view's features over windows, with unit norm
+  --model              the longer vector of the search, which also has statistics over time: standardised,
+                       and multiplied by the square root of the view's weight in the ensemble
+  --published-models   the pretrained model's features, averaged over windows of 2.4 s
+  A video of over about five minutes is computed in chunks of 48 s, and no window crosses between two chunks.
+  Only a clip with files of other modalities stays whole. A stopped command resumes inside a long video.
+  Another model, or adding --per-window, computes all videos again.
+
+the arrays of .h5 and .npz, with n rows:
+  ids, start, end (n)         the video's path as given, and the row's time range in seconds
+  rgb, flow, ... (n, D)       the vectors, float32
+  multi_view (n, views * D)   all views, concatenated
+  video_ids, video_paths, video_status, video_reason
+                              an entry for every video, also for one that could not be decoded
+  encoder                     config.json as text, or the sources and checksums of the models
+  A .csv has the columns id, start, end, status, reason, rgb_0, and so on."""
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
+    parser.formatter_class = argparse.RawDescriptionHelpFormatter
+    parser.epilog = _FORMAT
     add = parser.add_argument
     add("videos", nargs="*", metavar="VIDEO", help="files, folders or tables; paths, as given, are the ids")
     add(

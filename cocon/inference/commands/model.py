@@ -3,6 +3,8 @@
 Its classifier is fitted on all labelled videos. Without classes it has none: it then embeds and searches.
 With --bundle, it copies a model with all networks that it runs, for use offline:
 `cocon model --bundle results/videos/model --output shipped/`.
+That replaces an earlier bundle of the same dataset with mostly the same classes, and refuses the folder of
+any other model. If an unadapted model replaces an adapted bundle, that bundle is kept as NAME.old.
 With --output alone, it adds the ONNX files to a model that lacks them.
 """
 

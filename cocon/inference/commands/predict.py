@@ -51,6 +51,35 @@ log = logging.getLogger(__name__)
 TrueLabels = Mapping[str, str | None]
 
 _DEFAULT_PAGE = Path("explanation.html")
+_RULES = """true labels, for --evaluate:
+  Folders and labels match a class whatever their capitals, spaces, hyphens and underscores: Sit Down/ is
+  sit_down. The class of a video is named by
+    test/                            the nearest folder inside test/ that has the name of a class
+    ward_b/ acted/fall/              fall/, unless it holds all the videos or the folder of another class
+    test/fall/Ann/ test/walk/Bob/    fall/ and walk/, since they lie side by side
+  Only if that gives no class at all does any folder of the typed path count, so that test/fall/ can be
+  scored alone. A video directly in test/ counts as wrong, and copies of one file count once.
+  A table is read as in training, with the training's --column where it has those columns. Rows with the
+  split none are left out, and of several splits the first counts. Its videos may lie in a folder beside it;
+  those of a published list may lie anywhere below the list's folder, or below the working folder that holds
+  it. A second label is refused for a model of one label. A .csv of whole videos gains the column true_label.
+
+kept results:
+  Another threshold, duration, time bin or further output computes nothing. Another model, --labels, --fast,
+  --timeline or --per-person computes all videos, and the former results stay. Another --rate, --read-as or
+  offset computes the videos that it applies to. Timelines also resume inside a long video. What could not be
+  read, and a damaged result, is computed again. A video is recognised by all bytes of its files, so a renamed
+  one is read but not computed. Move, copy or rename the folder .NAME.kept together with its output. An
+  upgrade that corrects the answers of your model computes all videos again.
+
+cameras and streams:
+  --per-person, --threshold, --top-k, --fast and --labels apply. The column time is this computer's clock;
+  start and end are seconds since the first frame. Answers resume one window after a gap in the frames. A
+  stream that breaks off or is silent for 10 s is reconnected. The .csv stays intact after a kill.
+  In a password, write / ? # % as the codes %2F %3F %23 %25. An address that ends like a video file, such as
+  door.mp4, is refused unless you append a ? to it; live.mp4 and stream.mp4 need none. An address in a table
+  is never contacted. A number is a camera unless a file or folder has that name. On macOS, the first start
+  waits 20 s for your permission to use the camera."""
 _EXAMPLES = """examples:
   cocon predict new/ --model results/videos/model --output labels.csv
   cocon predict new/ --model results/videos/model --threshold 0.7   # or 'none of the classes'
@@ -67,7 +96,7 @@ _EXAMPLES = """examples:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
-    parser.epilog = _EXAMPLES
+    parser.epilog = f"{_RULES}\n\n{_EXAMPLES}"
     add = parser.add_argument
     about = "video files, ranges such as a.mp4@12-15.5, folders, tables; or .npz files of --output"
     add("videos", nargs="*", metavar="VIDEO", help=about)
@@ -87,7 +116,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     about += " may be repeated. Default: the terminal"
     add("--output", type=output_file, action="append", default=[], metavar="FILE", help=about)
     about = "also print the accuracy: the true labels are the videos' folders, or a table's column label"
-    about += "; training videos among them are counted, and the others are also scored alone"
+    about += "; videos that the model has learned from are left out"
     add("--evaluate", action="store_true", help=about)
     about = "also write a page on why each clip got its labels, which costs 33 predictions of it: the .html"
     about += f" of --output, or {_DEFAULT_PAGE}"

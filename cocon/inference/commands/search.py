@@ -1,6 +1,10 @@
 """Find the videos or moments that are most like an example or a text.
 
 A whole video finds whole videos, ranked as in the reported retrieval. A range or a text finds windows.
+The score of an example is the weighted mean of the views' cosines, and that of a text is its cosine in a
+pretrained model with a text encoder; a project of recordings downloads xclip at its first such search.
+A new example with other modalities needs its --view options, or only the videos are compared.
+The first search writes an index into results/<name>/search/, which you may delete.
 """
 
 import argparse

@@ -11,6 +11,33 @@ from pathlib import Path
 from cocon.files import output_file
 from cocon.text.terminal import aligned, printable, say
 
+_RULES = """the test:
+  The encoders must not have seen the test. So a project that begins without test videos sets a quarter of
+  its groups aside before it pretrains, and the random videos come from these groups. They are still searched
+  and self-trained on, and one that you label for training counts as a new training clip. Recordings are set
+  aside if the project began with four or more, and without events.
+
+several tables, and corrections:
+  This command reads the project's table, and the tables that were saved in the working folder or beside
+  --output. The next page saves the labels of all of them, and so does --output all.csv. Your last answer
+  counts, and the command names what it corrects. A page that was made before an edit knows nothing of it.
+  To withdraw an answer, empty its label and keep the row; a deleted row comes back from any other table.
+  Marks of recordings that have vanished from the table, as when another save has overwritten it, are written
+  into joined_labels_1.csv. Delete that file if you have removed them on purpose.
+
+answers in the browser:
+  A new page also saves the answers that the browser still has and that were never saved. It leaves out a
+  save that this command has not seen, and an answer that the table contradicts, unless you choose "Add them".
+  Firefox keeps answers by the path of the page, so give every round the same --output.
+
+a saved table lacks the columns that CoCon does not read, and has these of its own, which you leave alone:
+  accepted_at      when the row was answered, which decides between two tables; a clip's label that you have
+                   written by hand gets the time of its file, and an event that no page has marked has none
+  accepted_label   the label as it was saved; if label differs, the row is dated by the file's last change,
+                   or in a run's folder of tables directly after the answer that it changes
+  carried_over     marks the rows of recordings from earlier rounds, which are no second opinion
+  cocon_project    keeps the table out of other projects with the same names of videos, unless it is their
+                   --table"""
 _EXAMPLE = """a round of labelling:
   cocon run videos/
   cocon suggest results/videos -n 20 --output label.html
@@ -20,7 +47,7 @@ _EXAMPLE = """a round of labelling:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
-    parser.epilog = _EXAMPLE
+    parser.epilog = f"{_RULES}\n\n{_EXAMPLE}"
     add = parser.add_argument
     add("results", type=Path, metavar="RESULTS", help="results/<name> of a project")
     add("-n", type=int, default=20, help="number of videos or excerpts (default 20)")
