@@ -1,4 +1,4 @@
-"""The commands of docs/own_videos.md, run in their order with a tiny recipe and a tiny pretrained model."""
+"""The first commands of docs/own_videos.md and docs/predict.md, with a tiny recipe and pretrained model."""
 
 import csv
 import re
@@ -21,6 +21,12 @@ def column(table: Path, name: str) -> list[str]:
     return [row[name] for row in csv.DictReader(table.read_text(encoding="utf-8-sig").splitlines())]
 
 
+def first_commands(page: Path) -> list[list[str]]:
+    """The arguments of each command of ``cocon`` above the page's first section."""
+    opening = page.read_text().partition("\n## ")[0]
+    return [shlex.split(line) for line in re.findall(r"^cocon (.+)$", opening, re.M)]
+
+
 def cosines(text: str, folder: Path, features: Path) -> dict[str, float]:
     """Of a text, as transformers embeds it, with the stored features of each video."""
     import transformers
@@ -41,8 +47,9 @@ def test_it_leads_from_a_folder_to_a_timeline_and_a_search(repository: Path, tmp
     write_video(tmp_path / "match.mp4", [0] * 15 + [1] * 40)
     settings = {"views": ["rgb"], "datasets": {}, "recipes": {"small": RECIPE}}
     (tmp_path / "config.yaml").write_text(yaml.safe_dump(settings))
-    page = (repository / "docs" / "own_videos.md").read_text()
-    train, *others = map(shlex.split, re.findall(r"^cocon (.+)$", page, re.M))
+    train, predict = first_commands(repository / "docs" / "own_videos.md")
+    others = first_commands(repository / "docs" / "predict.md")
+    assert predict in others
     train += ["--published-models", str(tiny_model(tmp_path / "tiny"))]
 
     for arguments in (train, *others):

@@ -161,5 +161,5 @@ def test_the_program_of_the_manual(
     for name, target in {"shipped": folder, "a.mp4": clips[0], "b.mp4": clips[1]}.items():
         Path(name).symlink_to(target)
     names = {}
-    exec(python_of(repository / "docs/serve.md"), names)
+    exec(python_of(repository / "docs/deploy.md"), names)
     assert names["result"].label == CLASSES[names["probabilities"].argmax()] == CLASSES[0]

@@ -259,7 +259,7 @@ def test_numbers_are_titles_if_the_user_says_so() -> None:
 
 
 def test_the_manual_gives_the_lists_that_are_tested_here(repository: Path) -> None:
-    commands = re.findall(r"\| `cocon run (.*)` \|", (repository / "docs" / "datasets.md").read_text())
+    commands = re.findall(r"\| `cocon run (.*)` \|", (repository / "docs" / "inputs.md").read_text())
     documented = {tuple(re.findall(r"--table (\S+)", command)) for command in commands}
     assert len(documented) == 7
     assert documented <= {tuple(lists) for lists, _ in PUBLISHED.values()}
