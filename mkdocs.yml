@@ -59,6 +59,7 @@ nav:
   - Project:
       - Contributing: contributing.md
       - The packages: packages.md
+      - Benchmarks: benchmarks.md
       - Upgrade: upgrade.md
       - Security: security.md
 

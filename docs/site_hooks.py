@@ -15,6 +15,7 @@ ROOT_FILES = {
     "README.md": "index.md",
     "CONTRIBUTING.md": "contributing.md",
     "cocon/README.md": "packages.md",
+    "benchmarks/README.md": "benchmarks.md",
     ".github/SECURITY.md": "security.md",
     "config/recipes.yaml": "config/recipes.yaml",
     "CITATION.cff": "CITATION.cff",

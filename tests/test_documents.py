@@ -20,7 +20,7 @@ LINK = re.compile(r"\]\(([^)\s]+)\)")
 
 
 def documents(repository: Path) -> list[Path]:
-    folders = (".", "docs", "cocon", "config", ".github")
+    folders = (".", "docs", "cocon", "config", "benchmarks", ".github")
     return sorted(path for folder in folders for path in (repository / folder).glob("*.md"))
 
 
@@ -75,12 +75,13 @@ def test_the_chart_is_drawn_from_the_results(repository: Path) -> None:
     assert script["read_accuracies"](page, "Section", "b") == {"x": 4.5}
 
 
-def test_a_document_names_every_benchmark_and_no_missing_one(repository: Path) -> None:
-    text = "\n".join(document.read_text() for document in documents(repository))
-    named = set(re.findall(r"\bbenchmarks\.(\w+)", text))
+def test_the_list_has_every_benchmark_and_no_document_names_a_missing_one(repository: Path) -> None:
+    def named(*pages: Path) -> set[str]:
+        return {name for page in pages for name in re.findall(r"\bbenchmarks\.([a-z_]+)", page.read_text())}
+
     modules = (repository / "benchmarks").glob("*.py")
     programs = {module.stem for module in modules if '__name__ == "__main__"' in module.read_text()}
-    assert named == programs
+    assert named(repository / "benchmarks/README.md") == named(*documents(repository)) == programs
 
 
 def test_the_method_has_the_equation_and_the_constants_of_the_loss(repository: Path) -> None:
