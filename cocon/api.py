@@ -81,17 +81,22 @@ _TABLE = "a table must be given with a folder, and without y"
 class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     """Learns classes from videos, and labels new ones.
 
-    Wherever videos are asked for, give one path or several, of files, folders or tables; or a ``DataFrame``.
+    Wherever videos are asked for, give one path or several, of files, folders or tables; a column of paths;
+    or a ``DataFrame`` with the columns of a table.
     A file's name may end in a range of seconds, as ``clip.mp4@12-15.5`` does.
-    Except for :meth:`fit` and :meth:`search`, a video may also be the bytes of a file, a file object, or RGB
-    frames, ``uint8`` (T, H, W, 3), whose frames per second are given as ``rate``.
+    Except for :meth:`fit`, :meth:`search` and :meth:`watch`, a video may also be the bytes of a file, a file
+    object, or RGB frames, ``uint8`` (T, H, W, 3), whose frames per second are given as ``rate``.
+
     Results have a row per video, in the order of :meth:`list_videos`. Networks stay loaded between calls,
     until :meth:`close` or the end of a ``with`` block. Threads may share a fitted model; their calls take
-    turns, and each uses all of ``n_jobs``. A pickle holds the model.
+    turns, and each uses all of ``n_jobs``. A pickle holds the model's files, but no pretrained models, which
+    are downloaded at their first use. Labels that are numbers or booleans keep their type in the model's
+    folder, and other objects keep it only in a pickle.
 
     Args:
-        workdir: where :meth:`fit` keeps its results and the report. A second fit reuses what it can; fits
-            at the same time, as in cross-validation, take turns.
+        workdir: where :meth:`fit` keeps its results and the report. A second fit reuses what it can, such as
+            the views of the same videos. Fits at the same time, as in cross-validation, take turns, and every
+            estimator keeps its own model.
         recipe: ``small`` for up to some hundred videos on a CPU, ``large`` for more on a GPU, ``recordings``
             for long ones of a fixed camera; None: as ``cocon run`` chooses.
         published_models: pretrained models that are further views, downloaded at their first use; None:
@@ -161,7 +166,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """Run ``cocon run`` in ``workdir``, in another process, and load its model.
 
         A quarter of the groups, or the test rows of a table, are held out to measure ``metrics_``. The model
-        then learns from all labels.
+        then learns from all labels. A table's column ``split`` is obeyed, unless all its used rows have the
+        same split: then a quarter is held out as well.
 
         Args:
             videos: without ``y`` a folder with a folder per class, or a table with labels.

@@ -2,7 +2,7 @@
 
 
 class CoConError(Exception):
-    """An error that a user can fix: a message on what is wrong, and a hint on what to do.
+    """An error that a user can fix: a ``message`` on what is wrong, and a ``hint`` on what to do.
 
     The command line prints both without a traceback and exits with :attr:`exit_code`.
     """

@@ -32,8 +32,6 @@ ROOT_FILES = {
 _COMMANDS = ("run", "predict", "adapt", "search", "suggest", "embed", "plan")
 _LINK = re.compile(r"(?<=\]\()([^)#:\s]+)(?=[)#])")
 _CODE = re.compile(r"`[^`]+`")
-#: what docs/api.md names, whose docstrings the site shows below its tables
-_API = re.compile(r"^\| `((?:cocon|view_extractors)\.[\w.]+)`", re.M)
 #: as docstrings name functions and classes
 _ROLE = re.compile(r":[a-z]+:(?=<code>)")
 
@@ -50,8 +48,6 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
     """Links as the site has them; pipes in the code of a table, which GitHub wants escaped, as they are."""
-    if page.file.src_uri == "api.md":
-        markdown += "\n## In detail\n" + "".join(f"\n::: {name}\n" for name in _API.findall(markdown))
     if page.file.src_uri == "commands.md":
         markdown += "\n## Options\n" + "".join(map(_options_of, _COMMANDS))
     sources = {name: source for source, name in ROOT_FILES.items()}

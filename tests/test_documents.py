@@ -129,8 +129,16 @@ def test_the_messages_that_the_guide_explains_are_those_of_the_program(repositor
     assert [message for message in quoted if message.strip("… ") not in texts] == []
 
 
-def test_the_api_is_called_as_it_says(repository: Path) -> None:
-    bind_calls((repository / "docs" / "api.md").read_text())
+def public_names(repository: Path) -> list[str]:
+    """The names whose docstrings the page of the API shows, and those that its sentences give."""
+    page = (repository / "docs" / "api.md").read_text()
+    return re.findall(r"(?:^::: |`)((?:cocon|view_extractors)\.[\w.]+)", page, re.M)
+
+
+def test_every_public_name_has_a_docstring(repository: Path) -> None:
+    names = public_names(repository)
+    assert names
+    assert [name for name in names if not resolve_name(name).__doc__] == []
 
 
 def bind_calls(page: str) -> None:
@@ -203,8 +211,7 @@ def python_of(page: Path, section: str = "") -> str:
 
 
 def test_the_api_has_all_that_examples_and_pages_import(repository: Path) -> None:
-    names = re.findall(r"`((?:cocon|view_extractors)\.[\w.]+)`", (repository / "docs/api.md").read_text())
-    public = [resolve_name(name) for name in (*names, "cocon.plugins")]
+    public = [resolve_name(name) for name in (*public_names(repository), "cocon.plugins")]
     programs = [path.read_text() for path in repository.glob("examples/*.py")]
     for program in (*programs, *map(python_of, documents(repository))):
         for node in ast.walk(ast.parse(program)):

@@ -188,6 +188,8 @@ def sha256_in(text: str | None) -> str:
 class VideoInfo:
     """One row of a shard's video table.
 
+    Its attributes are the columns that ``docs/outputs.md`` describes, such as ``id``, ``frames``, the stored
+    ``height`` and ``width``, ``fps``, ``status`` and ``reason``.
     ``frames`` is 0 if the video was skipped. ``nobody`` counts the frames in which no person was found. It
     is -1 if the view does not show persons or the count is unknown. A shard may lack the columns that have
     a default. If borders were cut off, the source is the picture between them, which begins ``border_left``
@@ -249,7 +251,7 @@ class VideoRecord:
     Exactly one of ``frames`` and ``keypoints`` is given. ``frames`` are coded pictures, one per frame of
     the video; ``keypoints`` are arrays (persons, 17, 3), one per frame of the video, with x and y as
     fractions of the source's width and height. ``height`` and ``width`` are the stored size in pixels; for
-    keypoints, the size of the heatmaps that the reader renders.
+    keypoints, the size of the heatmaps that the reader renders. ``fps`` is the rate of the stored frames.
     """
 
     id: str

@@ -5,11 +5,13 @@ Run ``python -m tests.releases.freeze`` on the commit of a release. It writes ``
 """
 
 import argparse
+import inspect
 import re
 import tempfile
 import textwrap
 from collections.abc import Iterable, Iterator
 from pathlib import Path
+from pkgutil import resolve_name
 
 import yaml
 from snakemake.cli import get_argument_parser
@@ -25,6 +27,7 @@ from cocon.versions import __version__
 from tests.config.test_manual import keys_of
 from tests.conftest import REPOSITORY
 from tests.test_documented_commands import BLOCK, HEADING, IN_BLOCKS, IN_SENTENCES
+from tests.test_documents import public_names
 
 #: The steps of an upgrade are no promise.
 PAGES = [REPOSITORY / "README.md", *sorted(REPOSITORY.glob("docs/*.md"))]
@@ -65,14 +68,24 @@ def known_options() -> set[str]:
     return {option for parser in parsers for option in options_of(parser)}
 
 
+def calls(names: Iterable[str]) -> Iterator[str]:
+    """A row with a call that names all parameters, for each function and each class that documents them."""
+    for name in sorted(set(names)):
+        public = resolve_name(name)
+        if inspect.isfunction(public) or "Args:" in public.__doc__:
+            parameters = inspect.signature(public).parameters.values()
+            named = (each for each in parameters if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD))
+            arguments = ", ".join(f"{each.name}=" for each in named)
+            yield f"| `{name}` | `{public.__name__}({arguments})` |"
+
+
 def documented() -> str:
     """The commands, options, rules, settings, names and programs of the pages, without their prose."""
     text = "\n".join(page.read_text() for page in PAGES)
     spans = re.findall(r"`([^`]+)`", BLOCK.sub("", text))
-    api = (REPOSITORY / "docs/api.md").read_text()
+    names = public_names(REPOSITORY)
     whole = commands(IN_BLOCKS)
     options = [span.split()[0].partition("=")[0] for span in spans if re.match(r"--[a-z]", span)]
-    calls = re.findall(r"^(\| `[\w.]+` \| `\w+\(.*?\)`)", api, re.M)
     parts = [
         f"# What the documents of {__version__} show",
         "Written by `freeze.py`, and never edited. All of it must keep working.",
@@ -85,9 +98,9 @@ def documented() -> str:
         "## Rules",
         filled(RULES.keys() & {word for span in spans for word in span.split()}),
         "## Names",
-        filled(re.findall(r"`((?:cocon|view_extractors)\.[\w.]+)`", api)),
+        filled(names),
         "## Calls",
-        "\n".join(["| name | call |", "| --- | --- |", *(f"{call} |" for call in calls)]),
+        "\n".join(["| name | call |", "| --- | --- |", *calls(names)]),
         "## Settings",
     ]
     files = (textwrap.dedent(code) for language, code in BLOCK.findall(text) if language == "yaml")

@@ -134,7 +134,7 @@ def extract(
 
     Args:
         videos: path of every video by its id, in the order of the shard.
-        outputs: the views to write.
+        outputs: an ``Output(extractor, path)`` of :mod:`view_extractors.base` for each view to write.
         max_failed_fraction: largest fraction of skipped videos that still gives a shard.
         resources: threads and device.
         batch_size: frames that a network sees at once, fewer where frames are large; None: more on a GPU.

@@ -37,6 +37,11 @@ _EDITABLE_SUFFIXES = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
 class Results(Sequence[Result]):
     """A :class:`Result` per video or per person, in the order given. Printing shows the table.
 
+    Each result has its ``video`` and ``path``, the likeliest ``label``, all ``labels``, and the ``scores`` by
+    class. A timeline has ``segments``, and ``over_time`` with ``times`` (T, 2) in seconds, ``probabilities``
+    (T, C) and ``classes``. ``person`` is whom a result per person is about. ``reason`` says what is wrong
+    with the video, and ``warnings`` lists all reasons to doubt the prediction.
+
     Attributes:
         timeline: whether they have segments, instead of a label of the whole video.
     """

@@ -25,13 +25,16 @@ class Person:
     boxes: np.ndarray = field(repr=False)
 
     def box_at(self, seconds: float) -> Region | None:
-        """Return their box at a time, interpolated between detections; None while they are not in view."""
+        """Return their box at a time as x, y, width and height; None while they are not in view.
+
+        It is interpolated between detections.
+        """
         if self.span.place(seconds):
             return None
         return region_of(self._interpolated(seconds))
 
     def box(self, start: float = -math.inf, end: float = math.inf) -> Region:
-        """Return their median box, by default over all the time that they are in view."""
+        """Return their median box as x, y, width and height, by default over all their time in view."""
         return region_of(np.median(self.boxes_between(start, end), axis=0))
 
     def boxes_between(self, start: float, end: float) -> np.ndarray:
