@@ -2,6 +2,8 @@
 
 For our rules, records replace Snakemake's rerun triggers, except for the times of files. A job whose record
 names other settings than the configuration gets one more input, a marker that is newer than every result.
+So ``--rerun-triggers mtime`` cannot keep a result after a change of its settings, as ``--touch`` does, and
+such a run stops before it replaces an extraction or a training.
 
 In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our description of it.
 """
