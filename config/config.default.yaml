@@ -84,7 +84,7 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
 
 datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>
   demo:  # Synthetic human actions, rendered on this machine.
-    recipe: r18_128  # name of the recipe, under recipes, that this dataset is processed with
+    recipe: my_recipe  # name of the recipe, under recipes, that this dataset is processed with
     shards: 1  # HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000 [integer 1 to 100000]
     splits: ['1']  # official splits to evaluate on [list, each text]
     # those of the splits on which protocols train on frames; empty: all of them [list, each text]
@@ -136,7 +136,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # as in datasets.demo: splits, finetune_splits, views, model_views, published_models, published_teachers, observed,
     # precomputed, based_on, shards_of, pretrain_on, encoders, start_from, evaluate_on, pretrain_split, track_videos,
     # card_accuracies
-    recipe: r18_128
+    recipe: my_recipe
     shards: 1
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
     # archives or folders that get_<name> takes as they are, instead of downloading [list, each path]
@@ -149,14 +149,14 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     lists: data/ucf101/lists  # folder with classInd.txt, trainlist01.txt, testlist01.txt, ... [path]
   hmdb51:  # HMDB51 in videos/<class>/<name>.avi and its official split lists.
     # as in datasets.ucf101: every key that is not given below
-    recipe: r18_128
+    recipe: my_recipe
     shards: 1
     kind: hmdb51  # HMDB51 (Kuehne et al. 2011)
     videos: data/hmdb51/videos  # folder with <class>/<name>.avi [path]
     lists: data/hmdb51/lists  # folder with <class>_test_split1.txt, ... [path]
   kinetics400:  # Kinetics-400 in videos/<split>/<label>/<id>_<start>_<end>.mp4 and its csv lists.
     # as in datasets.ucf101: every key that is not given below
-    recipe: r18_128
+    recipe: my_recipe
     shards: 1
     kind: kinetics400  # Kinetics-400 (Kay et al. 2017)
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
@@ -164,7 +164,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
     # as in datasets.demo: finetune_splits, views, model_views, published_models, published_teachers, observed,
     # precomputed, based_on, shards_of, pretrain_on, encoders, start_from, evaluate_on, track_videos, card_accuracies
-    recipe: r18_128
+    recipe: my_recipe
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
     # which videos are pretrained on; with each, every split gets encoders from its own training videos; all splits
@@ -235,7 +235,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
       empty: unlabelled
 
 recipes:  # by name; how the videos of a dataset become views, encoders and accuracies
-  r18_128:  # The settings of extraction, pretraining and evaluation, by default those of the paper's text.
+  my_recipe:  # The settings of extraction, pretraining and evaluation, by default those of the paper's text.
     extraction:  # How the views are made from videos; one sub-section per view.
       brighten: false  # amplify dark frames, up to 16 times, before any view is extracted
       # store frames as a player shows them: HDR is tone-mapped, pixels that are not square are stretched, and grey of
@@ -583,7 +583,7 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         standardise: false
       segmentation: {}  # Kernel ridge regression on the time steps of untrimmed recordings; it has no settings.
       finetune:  # The encoder and the aggregator trained further with labels, as in CoCon (Rai et al. 2021).
-        # as in r18_128.pretraining: weight_decay, warmup_epochs, warmup_steps, clip_gradient, amp, compile,
+        # as in my_recipe.pretraining: weight_decay, warmup_epochs, warmup_steps, clip_gradient, amp, compile,
         # channels_last_3d
         epochs: 100
         steps: null

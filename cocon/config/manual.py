@@ -22,7 +22,7 @@ _EXPANDED_LEVELS = 4
 #: The name of the example entry in each mapping of sections. If it is empty, each kind gets an example.
 _EXAMPLE_NAMES = {
     "datasets": "",
-    "recipes": "r18_128",
+    "recipes": "my_recipe",
     "ablations": "example",
     "views": "rgb",
 }

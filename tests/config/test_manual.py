@@ -70,7 +70,7 @@ def test_its_values_are_the_defaults_but_for_what_must_be_given() -> None:
     required = {"kind", "recipe", "shards", "videos", "lists"}
     expected = Config(
         datasets={name: dataset.model_dump(include=required) for name, dataset in config.datasets.items()},
-        recipes={"r18_128": {"network": {"views": {"rgb": {}}}}},
+        recipes={"my_recipe": {"network": {"views": {"rgb": {}}}}},
         ablations={"example": {"dataset": "demo"}},
     )
     assert config.model_dump() == expected.model_dump()

@@ -81,7 +81,7 @@ class _Dataset(Section):
     published: ClassVar[bool] = False
 
     recipe: str = Field(
-        examples=["r18_128"],
+        examples=["my_recipe"],
         description="name of the recipe, under recipes, that this dataset is processed with",
     )
     shards: PositiveInt = Field(
