@@ -362,7 +362,7 @@ class Loop(Optimisation[BatchT]):
             theirs = Switches(**checkpoint.get("switches", asdict(self.switches)))
         self.reporter.say(f"resuming after epoch {self.epoch}, step {self.step}, from {path}")
         if theirs != self.switches:
-            self.reporter.warn(
+            self.reporter.say(
                 f"the checkpoint was made with {theirs}, and the training continues with {self.switches}: "
                 "the result differs slightly from that of an uninterrupted run"
             )
