@@ -139,7 +139,7 @@ def wrong_with(command: str) -> object:
             name = next((word for word in arguments if not word.startswith("-")), None)
             return fault(cocon.cli.build_parser(name), arguments)
         case ["view-extractors", *arguments]:
-            return fault(view_extractors.cli._parser(), arguments)
+            return fault(view_extractors.cli.build_parser(), arguments)
         case ["snakemake", *arguments]:
             return fault(get_argument_parser(), arguments)
         case ["pip", *arguments]:

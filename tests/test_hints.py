@@ -107,7 +107,7 @@ def options_in(parser: argparse.ArgumentParser) -> Iterator[str]:
 @cache
 def options_of(command: str) -> set[str]:
     if command == "view-extractors":
-        return set(options_in(view_extractors.cli._parser()))
+        return set(options_in(view_extractors.cli.build_parser()))
     passed_on = options_in(get_argument_parser()) if command == "run" else ()
     return {*options_in(cocon.cli.build_parser(command)), *passed_on}
 

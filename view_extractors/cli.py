@@ -69,7 +69,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
     def command() -> None:
         load_plugins(lenient=True)
-        parser = _parser()
+        parser = build_parser()
         words = system.typed_arguments() if arguments is None else arguments
         options = parser.parse_args(words)
         with of_command(options, f"view-extractors {__version__}", arguments):
@@ -82,7 +82,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return run(command, "error", goes_on="the same command resumes after the finished videos")
 
 
-def _parser() -> argparse.ArgumentParser:
+def build_parser() -> argparse.ArgumentParser:
+    """Build the argument parser. Its help is the same on every machine, since the manual shows it."""
     raw_formatter = argparse.RawDescriptionHelpFormatter
     epilog = "\n".join([_views_overview(), "", _EXAMPLES, _EXIT])
     parser = Parser("view-extractors", description=__doc__, epilog=epilog, formatter_class=raw_formatter)
@@ -199,7 +200,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         default=available_cores(),
         metavar="N",
         help="CPU threads of the network; decoding and writing have their own threads, but with 1 the "
-        "stages take turns on one core, unless the network is on a GPU (default: all cores, %(default)s)",
+        "stages take turns on one core, unless the network is on a GPU (default: all cores)",
     )
     _add_device(machine)
     machine(
@@ -369,13 +370,9 @@ def _description(view: str) -> str:
 
 def _views_overview() -> str:
     """Return the part of the help that lists each view with its backends."""
-    lines = ["views and their backends (*: default, -: not installed, see view-extractors backends):"]
+    lines = ["views and their backends (*: default; `view-extractors backends` says which are installed):"]
     for view, backends in BACKENDS.items():
-        names = []
-        for name, entry in backends.items():
-            default_mark = "*" if name == default_backend(view) else ""
-            missing_mark = "-" if to_install(entry) else ""
-            names.append(name + default_mark + missing_mark)
+        names = [f"{name}*" if name == default_backend(view) else name for name in backends]
         lines += [f"  {view:<6} {_description(view)}", f"  {'':<6} {', '.join(names)}"]
     return "\n".join(lines)
 

@@ -62,7 +62,7 @@ def known_options() -> set[str]:
     """The options of all our commands, and Snakemake's."""
     parsers = [
         *map(cocon.cli.build_parser, all_commands()),
-        view_extractors.cli._parser(),
+        view_extractors.cli.build_parser(),
         get_argument_parser(),
     ]
     return {option for parser in parsers for option in options_of(parser)}

@@ -103,7 +103,7 @@ def parsers(parser: argparse.ArgumentParser) -> Iterator[argparse.ArgumentParser
 
 
 def test_every_command_has_the_options_but_takes_not_both(capsys: pytest.CaptureFixture[str]) -> None:
-    found = [*parsers(cocon.cli.build_parser(None)), *parsers(view_extractors.cli._parser())]
+    found = [*parsers(cocon.cli.build_parser(None)), *parsers(view_extractors.cli.build_parser())]
     assert len(found) > len(all_commands()) + 5
     for parser in found:
         assert {"-v", "--verbose", "-q", "--quiet"} <= parser._option_string_actions.keys(), parser.prog

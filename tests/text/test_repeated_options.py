@@ -47,7 +47,7 @@ def test_only_replaced_values_are_named(typed: str, lost: list[str], warnings: l
 
 
 def test_every_option_of_every_command_adds_up_or_warns(warnings: list[str]) -> None:
-    for parser in (*map(build_parser, all_commands()), view_extractors.cli._parser()):
+    for parser in (*map(build_parser, all_commands()), view_extractors.cli.build_parser()):
         for command, action in options(parser):
             if not action.option_strings or action.nargs == 0 or isinstance(action, argparse._AppendAction):
                 continue
