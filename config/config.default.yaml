@@ -675,5 +675,6 @@ ablations:  # by name; each gives the target ablation_<name>
     # finetune_memdpc, finetune_coclr or segmentation]
     protocols: [linear, retrieval]
     splits: []  # splits of the dataset; empty: all that it is evaluated on [list, each text]
-    # values to compare, by dotted key of the recipe; with several keys, all combinations [for any key: list]
+    # values to compare, by dotted key of the recipe, or under views (lists of views) or labels (training labels per
+    # class, their share such as 10%, or all); with several keys, all combinations [for any key: list]
     sweep: {}

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from cocon.classifiers.clips.direction import oriented
 from cocon.config.load import parse_settings
+from cocon.datasets.few_labels import with_labels
 from cocon.datasets.labelled_split import dataset_name, groups_in
 from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.metrics import Task
@@ -38,7 +39,8 @@ def run(args: argparse.Namespace) -> None:
     features = read_features(args.features)
     row = args.name or args.protocol
     task = Task(dataset_name(args.manifest), features.pretraining, features.view, row, args.split, args.seed)
-    split = split_for({args.features: features}, args.manifest, args.split)
-    (features,) = oriented({features.view: features}, read_manifest(args.manifest), args.split).values()
+    split_for({args.features: features}, args.manifest, args.split)  # refuses the features of other videos
+    videos, split = with_labels(read_manifest(args.manifest), args.split, settings.labels, args.seed)
+    (features,) = oriented({features.view: features}, videos, args.split).values()
     scores = PROTOCOLS[args.protocol].load()(task, split, features, settings.of(args.protocol))
     write_result(scores, args.output, groups_in(args.manifest))

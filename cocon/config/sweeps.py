@@ -1,22 +1,24 @@
-"""Turns the ``sweep`` of an ablation into variants: data sets that differ from its own in keys of the recipe.
+"""Turns the ``sweep`` of an ablation into variants: data sets that differ from its own in the swept keys.
 
-Variants exist only inside the workflow. :mod:`cocon.workflow.stages.shared_paths` decides which results
-they share.
+These are keys of the recipe, the set of views, and the amount of labels. Variants exist only inside the
+workflow. :mod:`cocon.workflow.stages.shared_paths` decides which results they share.
 """
 
 import json
 import re
 from collections.abc import Iterator, Mapping
+from functools import partial
 from itertools import combinations, product
 from typing import Any
 
+from cocon.config.label_amounts import ALL, parse_labels
 from cocon.config.problems import validated
 from cocon.config.schema import Config, Recipe
-from cocon.config.schema.config import Ablation, Variant
+from cocon.config.schema.config import SWEPT_LABELS, SWEPT_VIEWS, Ablation, Variant, changes_of_recipe
 from cocon.errors import ConfigError
 from cocon.files import fingerprint
 
-#: New values by dotted key of a recipe.
+#: New values by swept key.
 Changes = Mapping[str, Any]
 _NAME_LENGTH = 60  # of the readable part of a variant's name
 
@@ -38,7 +40,8 @@ def variant_label(changes: Changes) -> str:
     words = []
     for key, value in changes.items():
         short_key = ".".join(key.split(".")[-2:])
-        words.append(f"{short_key}={_as_text(value)}")
+        text = "+".join(value) if key == SWEPT_VIEWS else _as_text(value)
+        words.append(f"{short_key}={text}")
     return " ".join(words)
 
 
@@ -51,7 +54,7 @@ def variant_name(dataset: str, changes: Changes) -> str:
     """Return the name of a variant, which is also its folder. No user's data set has a ``+`` in its name."""
     if not changes:
         return dataset
-    ordered = {key: _as_text(changes[key]) for key in sorted(changes)}
+    ordered = {key: changes[key] if key == SWEPT_VIEWS else _as_text(changes[key]) for key in sorted(changes)}
     readable = re.sub(r"[^A-Za-z0-9_.]+", "-", variant_label(ordered))[:_NAME_LENGTH].strip("-")
     return f"{dataset}+{readable}_{fingerprint(ordered)[:6]}"
 
@@ -62,6 +65,7 @@ def add_variants(config: Config) -> None:
         if not ablation.sweep:
             continue
         try:
+            ablation = config.ablations[name] = _in_one_spelling(config, name)
             for changes in grid(ablation):
                 _check(config, name, changes)
         except ConfigError as error:
@@ -70,8 +74,34 @@ def add_variants(config: Config) -> None:
         for changes in grid(ablation):
             # A stage that reads only some of the swept keys belongs to the variant with just those.
             for subset in subsets(changes):
-                if subset and _is_valid(config, name, subset):
+                if subset and (subset == changes_of_recipe(changes) or _is_valid(config, name, subset)):
                     _add(config, ablation.dataset, subset)
+
+
+def _in_one_spelling(config: Config, name: str) -> Ablation:
+    """Return an ablation whose swept views and labels are checked, and spelled alike in all ablations."""
+    ablation = config.ablations[name]
+    sweep = dict(ablation.sweep)
+    for key, parse in ((SWEPT_VIEWS, partial(_parse_views, config)), (SWEPT_LABELS, parse_labels)):
+        if key not in sweep:
+            continue
+        try:
+            sweep[key] = tuple(map(parse, sweep[key]))
+        except ValueError as error:
+            raise ConfigError(f"ablations.{name}.sweep.{key}: {error}") from None
+        if len(set(sweep[key])) < len(sweep[key]):
+            raise ConfigError(f"ablations.{name}.sweep.{key} needs a list of different values")
+    return ablation.model_copy(update={"sweep": sweep})
+
+
+def _parse_views(config: Config, value: Any) -> tuple[str, ...]:
+    """Return a set of views in the order of the top-level key, or raise a ``ValueError``."""
+    if not isinstance(value, list | tuple) or not value:
+        raise ValueError("each value is a list of views, as in [[rgb, flow], [rgb, pose]]")
+    for view in value:
+        if view not in config.views:
+            raise ValueError(f"'{view}' is not among the top-level views ({', '.join(config.views)})")
+    return tuple(view for view in config.views if view in value)
 
 
 def _linked_datasets(config: Config, dataset: str) -> set[str]:
@@ -83,16 +113,40 @@ def _linked_datasets(config: Config, dataset: str) -> set[str]:
 def _check(config: Config, ablation: str, changes: Changes) -> None:
     """Raise a ``ConfigError`` if the changes would be refused in the recipe itself."""
     place = f"ablations.{ablation}.sweep with {variant_label(changes)}"
-    datasets = sorted(_linked_datasets(config, config.ablations[ablation].dataset))
+    evaluated = config.ablations[ablation].dataset
+    datasets = sorted(_linked_datasets(config, evaluated))
     recipes = dict(config.recipes)
     for dataset in datasets:
-        document = config.recipe_of(dataset).document_with(changes)
+        document = config.recipe_of(dataset).document_with(changes_of_recipe(changes))
         recipes[config.datasets[dataset].recipe] = validated(Recipe, document, place, {})
-    changed = config.model_copy(update={"recipes": recipes})
-    if faults := changed.faults_stopping(
-        [f"ablations.{ablation}", *(f"datasets.{name}" for name in datasets)]
-    ):
+    sections = dict(config.datasets)
+    if SWEPT_VIEWS in changes:  # a view that the data set lacks must fit its shards and crops too
+        for dataset in {evaluated, config.trained_on(evaluated)}:
+            views = (*config.views_of(dataset), *changes[SWEPT_VIEWS])
+            sections[dataset] = sections[dataset].model_copy(update={"views": views})
+    changed = config.model_copy(update={"recipes": recipes, "datasets": sections})
+    faults = changed.faults_stopping([f"ablations.{ablation}", *(f"datasets.{name}" for name in datasets)])
+    faults += _faults_of_views_and_labels(config, config.ablations[ablation], changes)
+    if faults:
         raise ConfigError(f"{place}: {faults[0]}")
+
+
+def _faults_of_views_and_labels(config: Config, ablation: Ablation, changes: Changes) -> Iterator[str]:
+    """Yield the reasons why a data set cannot be evaluated with other views, or with fewer labels."""
+    dataset = ablation.dataset
+    views = changes.get(SWEPT_VIEWS)
+    if views and not config.views_of(dataset):
+        yield f"only views of videos can be swept, and {dataset} has only tracks or sensors"
+    elif views and not any(map(config.datasets[dataset].model_may_use, views)):
+        yield f"none of these views is among the model_views of {dataset}"
+    if changes.get(SWEPT_LABELS, ALL) == ALL:
+        return
+    for protocol in filter(config.recipe_of(dataset).evaluation.reads_steps, ablation.protocols):
+        yield f"labels are drawn for clips, and the protocol {protocol} learns from whole recordings"
+    source = config.trained_on(dataset)
+    recipe = Recipe.model_validate(config.recipe_of(source).document_with(changes_of_recipe(changes)))
+    if recipe.pretraining.reads_labels and config.owner_of_shards(source) == config.owner_of_shards(dataset):
+        yield "the pretraining chooses its best epoch by all labels; set pretraining.result to last"
 
 
 def _is_valid(config: Config, ablation: str, changes: Changes) -> bool:
@@ -111,6 +165,8 @@ def _add(config: Config, dataset: str, changes: Changes) -> None:
         for key in ("shards_of", "pretrain_on"):
             if getattr(section, key) in linked:
                 links[key] = variant_name(getattr(section, key), changes)
+        if changes != changes_of_recipe(changes):  # neither views nor labels change a shard
+            links["shards_of"] = variant_name(config.owner_of_shards(original), changes_of_recipe(changes))
         name = variant_name(original, changes)
         config.datasets[name] = section.model_copy(update=links)
         config.variants[name] = Variant(original, changes)

@@ -23,7 +23,8 @@ from cocon.data.clips import check_crop, crop_size
 from cocon.data.framing import shards_of_box
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.data.signal_clips import open_view
-from cocon.datasets.labelled_split import dataset_name, labelled_split
+from cocon.datasets.few_labels import with_labels
+from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import VALIDATION, Video, read_manifest, videos_of
 from cocon.errors import ConfigError
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
@@ -301,7 +302,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
     shards = open_view(job.shards, job.view, job.shard_count)
     videos = read_manifest(job.manifest)
     shards.check_videos(videos)
-    split = labelled_split(videos, job.split)
+    videos, split = with_labels(videos, job.split, job.settings.labels, job.seed)
     train, test = split.available(set(usable_videos(shards, [*split.train, *split.test])))
     infos = shards.videos
     for video in test:  # frames smaller than the crop are refused before training starts

@@ -9,6 +9,7 @@ from cocon.classifiers.clips.direction import oriented
 from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet, training_weights
 from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, UNTAUGHT
+from cocon.datasets.few_labels import with_labels
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
@@ -86,13 +87,13 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
     settings = job.settings
     if job.manifest is None or job.split is None:
         raise ConfigError(f"the ensemble of {protocol} needs the labels", "give --manifest and --split")
-    tables, split = read_views(job.inputs, job.manifest, job.split)
+    tables, _ = read_views(job.inputs, job.manifest, job.split)
     pretraining = pretraining_of({view: table.pretraining for view, table in tables.items()})
     if job.view == ENSEMBLE_UNTRAINED:  # it may have no encoder, whose features would say so
         pretraining = RANDOM
     section = settings.of(protocol)
     task = Task(dataset_name(job.manifest), pretraining, job.view, job.name or protocol, job.split, job.seed)
-    videos = read_manifest(job.manifest)
+    videos, split = with_labels(read_manifest(job.manifest), job.split, settings.labels, job.seed)
     tables = oriented(tables, videos, job.split)
     if settings.multi_label:
         LabelScores.of_split(task, tables, videos).save(job.output)

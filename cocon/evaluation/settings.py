@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 from pydantic import Field, create_model
 
+from cocon.config.label_amounts import ALL, Labels
 from cocon.config.schema import Clip, Evaluation, Relations, Section
 from cocon.config.schema.base import completed_by
 from cocon.config.schema.evaluation import CHOICE_OF_VIEWS, ClassifierSwitches, EnsembleViews
@@ -36,6 +37,8 @@ class StepSettings(FeaturesSettings):
 
 class ProtocolSettings(WithProtocols):
     """A section for each of several protocols; one of them is used."""
+
+    labels: Labels = Field(ALL, description="training labels that are drawn: per class, a share, or all")
 
     def of(self, protocol: str) -> Section:
         """Return the settings of the protocol with this name."""

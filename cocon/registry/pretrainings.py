@@ -188,6 +188,18 @@ class PretrainingMethod:
         return any(TERMS[name].of == PREDICTIONS for name in self.terms)
 
     @property
+    def keeps_views_apart(self) -> bool:
+        """Whether every view learns by itself, so that no encoder depends on which other views there are."""
+        terms = [TERMS[name] for name in (*self.terms, *self.optional_terms)]
+        return all(term.of in (PREDICTIONS, CLIPS) and not term.between_views for term in terms)
+
+    @property
+    def needs_two_views(self) -> bool:
+        """Whether one view leaves nothing of its loss, or of the terms that a plugin has added to ours."""
+        own_terms = [name for name in self.terms if TERMS[name].part]
+        return bool(self.terms) and all(TERMS[name].between_views for name in own_terms or self.terms)
+
+    @property
     def queues(self) -> bool:
         """Whether it compares with clips of past batches."""
         return any(TERMS[name].queue for name in self.terms)

@@ -38,6 +38,9 @@ from cocon.registry.views import MOBILENET, SKELETON, STATISTICS, TAUGHT_VIEWS, 
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
 #: The keys that say where encoders come from, which ``based_on`` does not hand on.
 _KEYS_OF_ENCODERS = {"pretrain_on", "encoders", "start_from"}
+#: The two keys of a sweep that are none of a recipe: the set of views, and the amount of training labels.
+SWEPT_VIEWS = "views"
+SWEPT_LABELS = "labels"
 
 
 class Recipe(Section):
@@ -73,8 +76,13 @@ def with_changes(recipe: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[
     return document
 
 
+def changes_of_recipe(changes: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the changes of a variant without those of its views and labels."""
+    return {key: value for key, value in changes.items() if key not in (SWEPT_VIEWS, SWEPT_LABELS)}
+
+
 class Variant(NamedTuple):
-    """A data set of a sweep: the ``original`` one, with ``changes`` of its recipe by dotted key."""
+    """A data set of a sweep: the ``original`` one, with ``changes`` of its recipe, views or labels."""
 
     original: str
     changes: Mapping[str, Any]
@@ -95,7 +103,10 @@ class Ablation(Section):
         (), description="splits of the dataset; empty: all that it is evaluated on"
     )
     sweep: dict[str, tuple[Any, ...]] = Field(
-        {}, description="values to compare, by dotted key of the recipe; with several keys, all combinations"
+        {},
+        description="values to compare, by dotted key of the recipe, or under views (lists of views) or "
+        "labels (training labels per class, their share such as 10%, or all); with several keys, all "
+        "combinations",
     )
 
     @field_validator("sweep")
@@ -232,7 +243,7 @@ class Config(Section):
 
     def faults_of_model_views(self, dataset: str) -> list[str]:
         """Describe why no model can be made of a data set's ``model_views``; nothing if one can."""
-        if not self.datasets[dataset].model_views:
+        if not self.datasets[dataset].model_views or self.swept(dataset, SWEPT_VIEWS):
             return []
         followed = self.recipe_of(self.trained_on(dataset)).clip.follows
         faults = list(faults_of_model_views(self.datasets[dataset], self.views_of(dataset), followed))
@@ -249,6 +260,10 @@ class Config(Section):
     def original_of(self, dataset: str) -> str:
         """Return the data set that a variant of a sweep is derived from; for any other, itself."""
         return self._variants[dataset].original if dataset in self._variants else dataset
+
+    def swept(self, dataset: str, key: str) -> Any:
+        """Return the value that a variant of a sweep has for a key, or None if that is not swept."""
+        return self._variants[dataset].changes.get(key) if dataset in self._variants else None
 
     def faulty(self, section: str) -> list[str]:
         """Return the names in the section ``datasets`` or ``ablations`` that were set aside."""
@@ -268,13 +283,21 @@ class Config(Section):
         """Return the views of a data set's videos, or none if it has only tracks or sensors.
 
         These are the top-level views that the data set lists too, or all of them if it lists none of them.
-        Precomputed ones need not be listed.
+        Precomputed ones need not be listed. A variant of a sweep of views has exactly the swept ones.
         """
+        if swept := self.swept(dataset, SWEPT_VIEWS):
+            return [view for view in self.views if view in swept]
         if any(view.files is None for view in self.observed_of(dataset).values()):
             return []
         listed = self.datasets[dataset].views
         chosen = [view for view in self.views if view in listed] or self.views
         return [view for view in self.views if view in chosen or view in self.datasets[dataset].precomputed]
+
+    def added_views_of(self, dataset: str) -> list[str]:
+        """Return the views that a data set lacks, and extracts only for others that read its shards."""
+        readers = [name for name, section in self.datasets.items() if section.shards_of == dataset]
+        read = {view for name in readers for view in self.views_of(name)}
+        return [view for view in self.views if view in read and view not in self.views_of(dataset)]
 
     def predicting_views_of(self, dataset: str) -> list[str]:
         """Return the views of a data set's videos that its model may use."""
@@ -391,7 +414,8 @@ class Config(Section):
             recipe = recipe.with_backends(backends)
         if precomputed := self.datasets[dataset].precomputed:
             recipe = recipe.with_backends(dict.fromkeys(precomputed, FROM_FILES))
-        predicting = self.predicting_views_of(dataset)
+        # Variants keep the framing of their data set, or a table of views would compare framings too.
+        predicting = self.predicting_views_of(self.original_of(dataset))
         has_only_pretrained = not predicting and bool(self.views_of(dataset))
         if recipe.clip.follows and recipe.clip.follows not in predicting and not has_only_pretrained:
             return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
@@ -414,7 +438,7 @@ class Config(Section):
         key = (dataset, *self._chosen_backends.get(original, {}).values())  # these may be chosen later
         if key not in self._variant_recipes:
             self._variant_recipes[key] = Recipe.model_validate(
-                self.recipe_of(original).document_with(changes)
+                self.recipe_of(original).document_with(changes_of_recipe(changes))
             )
         return self._variant_recipes[key]
 
@@ -541,8 +565,18 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         dataset.chosen_classes and dataset.chosen_classes <= owner.chosen_classes
     ):
         yield f"{key}.shards_of: '{other}' keeps only some classes; set {key}.classes to these, or to fewer"
-    if lacking := {*views, *dataset.observed} - {*config.views_of(other), *owner.observed}:
+    added = set(views) - set(config.views_of(other)) if dataset.based_on else set()
+    if lacking := {*views, *dataset.observed} - {*config.views_of(other), *owner.observed, *added}:
         yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
+    for view in sorted(added):
+        as_extracted = getattr(config.written_recipe_of(other).extraction, view)
+        if view in dataset.precomputed:
+            yield f"{key}.precomputed: '{other}' makes its shards, so give {view} to that dataset"
+        elif getattr(recipe.extraction, view) != as_extracted:
+            yield (
+                f"recipes.{dataset.recipe}.extraction.{view}: '{other}' extracts the views of {name}, so "
+                f"move these keys to recipes.{owner.recipe}"
+            )
     if lacking := {*views, *dataset.observed} - {*config.views_of(source), *config.observed_of(source)}:
         yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
     if unused := dataset.precomputed.keys() - set(config.views):

@@ -3,7 +3,9 @@
 import logging
 
 from cocon.config.schema import Finetune, Pretraining, Training
+from cocon.config.schema.config import SWEPT_LABELS
 from cocon.data.training_videos import check_batches, count_trained, steps_per_epoch
+from cocon.datasets.few_labels import with_labels
 from cocon.datasets.manifest import TRAIN, videos_of
 from cocon.datasets.splits import pretraining_videos
 from cocon.errors import ConfigError, DatasetError
@@ -72,7 +74,10 @@ def check_finetuning(project: Project, dataset: str, protocol: str, split: str) 
         ConfigError: its warm-up is too long.
     """
     settings = project.config.recipe_of(dataset).evaluation.section(protocol)
-    trained = len(videos_of(project.lists.videos(dataset), split, TRAIN, labelled=True))
+    videos = project.lists.videos(dataset)
+    trained = len(videos_of(videos, split, TRAIN, labelled=True))
+    if labels := project.config.swept(dataset, SWEPT_LABELS):
+        trained = len(with_labels(videos, split, labels, project.config.seed)[1].train)
     if isinstance(settings, Finetune) and trained:
         steps = steps_per_epoch(trained, min(settings.batch_size, trained), accumulate=settings.accumulate)
         section = f"recipes.{project.config.datasets[dataset].recipe}.evaluation.{protocol}"

@@ -131,8 +131,10 @@ def speeds_files(project: Project, goal: Goal) -> dict[str, list[str]]:
     config = project.config
     files: dict[str, list[str]] = {rule: [] for rule in TRIED_RULES}
     for dataset in goal.datasets(config):
+        unread = set(config.added_views_of(dataset)) - set(config.views_of(goal.dataset))
         for view in long_extractions(project, dataset):
-            files["extract"].append(_speeds_file(project, dataset, "extract", view))
+            if view not in unread:
+                files["extract"].append(_speeds_file(project, dataset, "extract", view))
     for dataset, rule, training in _trainings(project, goal):
         files[rule].append(_speeds_file(project, dataset, rule, training))
     return files
@@ -168,7 +170,8 @@ def _gets_new_frames(project: Project, dataset: str) -> bool:
 def _passes(project: Project, dataset: str) -> list[tuple[str, ...]]:
     """Return the views that are extracted together. The first view of each pass names its trial."""
     config = project.config
-    alone = [(view,) for view in (*config.published_views_of(dataset), *_cameras(project, dataset))]
+    others = [*config.added_views_of(dataset), *config.published_views_of(dataset)]
+    alone = [(view,) for view in (*others, *_cameras(project, dataset))]
     return [*extraction.passes(config.recipe_of(dataset), config.views_of(dataset)), *alone]
 
 

@@ -11,10 +11,11 @@ from itertools import product
 from cocon.config import merged
 from cocon.config.keys_read import Document, values_of
 from cocon.config.schema import Config
+from cocon.config.schema.config import SWEPT_LABELS, SWEPT_VIEWS
 from cocon.config.sweeps import grid, variant_label, variant_name
 from cocon.datasets.manifest import TEST
 from cocon.errors import ConfigError
-from cocon.registry.pretrainings import RANDOM, STAGE1
+from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1
 from cocon.registry.views import ENSEMBLE
 from cocon.text.brace_paths import expanded, one_of, packed
 from cocon.versions import STAGES
@@ -108,15 +109,18 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
     splits = project.lists.compared_splits(ablation)
     for split in splits:
         check_some_unseen(project, dataset, split)
-    cells = _cells(project, ablation)
-    files_by_label = {
-        variant_label(changes): _compared_files(project, variant_name(dataset, changes), cells)
-        for changes in grid(section)
-    }
+    files_by_label = {}
+    cells: set[Cell] = set()
+    for changes in grid(section):
+        variant = variant_name(dataset, changes)
+        its_cells = _cells(project, ablation, variant)
+        files_by_label[variant_label(changes)] = _compared_files(project, variant, its_cells)
+        cells.update(its_cells)
     inputs: dict[str, list[str]] = {}
     for kind in ("metrics", "scores", "relations", "neighbours"):
         inputs[kind] = sorted({file for files in files_by_label.values() for file in files[kind]})
-    if inputs["neighbours"] and project.config.views_of(dataset):
+    # The baseline of frame sizes learns from all labels.
+    if inputs["neighbours"] and project.config.views_of(dataset) and SWEPT_LABELS not in section.sweep:
         inputs["sizes"] = [paths.frame_size(dataset, split) for split in splits]
     depends: Document = {"version": STAGES["ablation"], "metrics": sorted(cell.name for cell in cells)}
     # Under a section of the recipe, so that it also differs from a record that lacks the key.
@@ -135,7 +139,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         depends,
         **options,
         sizes=inputs.get("sizes"),
-        **seen_options(project, dataset, cells),
+        **seen_options(project, dataset, sorted(cells)),
         logs=packed(_logs(project, ablation)),
         settings=_settings(project.config, ablation),
     )
@@ -146,8 +150,7 @@ def _without_copies(project: Project, dataset: str, job: Job) -> Job:
     """Let a job leave out the test clips that are copies. The variants of a sweep share their data set's."""
     if keeps_splits_whole(project, dataset):
         return job.extended({"copies": []})
-    base = project.config.datasets[dataset].based_on if dataset in project.config.variants else None
-    file = project.paths.copies(base or dataset)
+    file = project.paths.copies(project.config.original_of(dataset))
     return job.extended({"copies": [file]}, audit=file)
 
 
@@ -155,10 +158,11 @@ def _logs(project: Project, ablation: str) -> list[str]:
     """Return the logs of all trainings behind an ablation. Untrained encoders have a path, but no file."""
     config = project.config
     section = config.ablations[ablation]
-    compared = _compared_encoders(project, ablation)
     logs = set()
     for changes in grid(section):
-        source = config.trained_on(variant_name(section.dataset, changes))
+        variant = variant_name(section.dataset, changes)
+        compared = _compared_encoders(project, ablation, variant)
+        source = config.trained_on(variant)
         views = config.encoded_views_of(source, in_training=True)
         for (run, name), view in product(with_starts(project.paths, source, compared), views):
             logs.add(project.paths.log(source, run, name, view))
@@ -187,15 +191,15 @@ def seed_in_words(project: Project, run: str) -> str:
     return "" if seed == project.config.seed else f", seed {seed}"
 
 
-def _cells(project: Project, ablation: str) -> list[Cell]:
-    """Return every metric of an ablation; in a sweep, each variant has all of these."""
+def _cells(project: Project, ablation: str, variant: str) -> list[Cell]:
+    """Return every metric that an ablation has of its data set, or of one variant."""
     section = project.config.ablations[ablation]
     cells = []
-    for (run, split), pretrainings in _runs(project, ablation).items():
+    for (run, split), pretrainings in _runs(project, ablation, variant).items():
         for pretraining, protocol in product(pretrainings, section.protocols):
-            views = ablation_rows(project.config, section.dataset)
+            views = ablation_rows(project.config, variant)
             if any(key.startswith(_KEYS_OF_FROZEN_VIEWS) for key in section.sweep):
-                frozen = frozen_views(project.config, section.dataset, pretraining, protocol)
+                frozen = frozen_views(project.config, variant, pretraining, protocol)
                 views += [*frozen, ENSEMBLE] if frozen else []
             cells += [Cell(run, pretraining, view, protocol, split) for view in views]
     return cells
@@ -257,7 +261,7 @@ def curves(project: Project, dataset: str, ablation: str) -> Job:
     config = project.config
     paths = project.paths
     source = project.config.trained_on(dataset)
-    compared = _compared_encoders(project, ablation)
+    compared = _compared_encoders(project, ablation, dataset)
     trained = [(run, name) for run, name in with_starts(paths, source, compared) if name != RANDOM]
     views = one_of(config.encoded_views_of(source, in_training=True))
     logs = []
@@ -295,18 +299,37 @@ def target(project: Project, ablation: str) -> list[str]:
         kinds.append("svg")
     files = [f"{folder}/ablation_{ablation}.{kind}" for kind in kinds]
     if project.config.datasets[section.dataset].model_views:
-        compared = _compared_encoders(project, ablation)
         for changes in grid(section):
-            files += with_training_views(project, variant_name(section.dataset, changes), compared)
+            variant = variant_name(section.dataset, changes)
+            files += with_training_views(project, variant, _compared_encoders(project, ablation, variant))
     return files
 
 
-def _compared_encoders(project: Project, ablation: str) -> list[tuple[str, str]]:
-    """Return the pairs of a run and a pretraining that an ablation compares."""
-    return [(run, name) for (run, _), names in _runs(project, ablation).items() for name in names]
+def _compared_encoders(project: Project, ablation: str, variant: str) -> list[tuple[str, str]]:
+    """Return the pairs of a run and a pretraining that an ablation compares in one variant."""
+    return [(run, name) for (run, _), names in _runs(project, ablation, variant).items() for name in names]
 
 
-def _runs(project: Project, ablation: str) -> dict[tuple[str, str], list[str]]:
+def _pretrainings(config: Config, ablation: str, variant: str) -> list[str]:
+    """Return the pretrainings of a variant. A swept set of one view lacks those that compare views.
+
+    Raises:
+        ConfigError: none is left.
+    """
+    names = list(config.ablations[ablation].pretrainings)
+    views = config.encoded_views_of(config.trained_on(variant), in_training=True)
+    if not config.swept(variant, SWEPT_VIEWS) or len(views) > 1:
+        return names
+    possible = [name for name in names if not (name in PRESETS and PRESETS[name].needs_two_views)]
+    if not possible:
+        raise ConfigError(
+            f"ablations.{ablation}.sweep.views: {names[0]} needs two views, not {views[0]} alone",
+            "add a pretraining that needs only one view, such as cpc or nce, or leave this set out",
+        )
+    return possible
+
+
+def _runs(project: Project, ablation: str, variant: str) -> dict[tuple[str, str], list[str]]:
     """Return the pretrainings of an ablation by run and split; each seed has runs of its own.
 
     Raises:
@@ -318,7 +341,7 @@ def _runs(project: Project, ablation: str) -> dict[tuple[str, str], list[str]]:
     pretrainings: dict[tuple[str, str], list[str]] = {}
     for seed in range(first_seed, first_seed + section.seeds):
         for split in project.lists.compared_splits(ablation):
-            for pretraining in section.pretrainings:
+            for pretraining in _pretrainings(project.config, ablation, variant):
                 run = project.paths.run_for(section.dataset, pretraining, split, seed)
                 pretrainings.setdefault((run, split), []).append(pretraining)
     return pretrainings

@@ -120,10 +120,11 @@ def _has_untrained_ensemble(config: Config, dataset: str, protocol: str) -> bool
 def ablation_rows(config: Config, dataset: str) -> list[str]:
     """Return the rows of an ablation: the trained views and their ensemble.
 
-    Frozen views would hide the differences between the pretrainings.
+    Frozen views would hide the differences between the pretrainings. All variants of a sweep name their
+    ensemble alike.
     """
     views = config.encoded_views_of(dataset)
-    ensemble = ENSEMBLE_TRAINED if config.frozen_views_of(dataset) else ENSEMBLE
+    ensemble = ENSEMBLE_TRAINED if config.frozen_views_of(config.original_of(dataset)) else ENSEMBLE
     return [*views, *([ensemble] if len(views) > 1 else [])]
 
 

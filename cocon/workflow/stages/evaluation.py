@@ -17,7 +17,9 @@ from cocon.config.keys_read import (
     running_settings,
     training_settings,
 )
+from cocon.config.label_amounts import ALL
 from cocon.config.schema import Config, Finetune, FolderDataset
+from cocon.config.schema.config import SWEPT_LABELS
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches
 from cocon.datasets.manifest import TRAIN, VALIDATION
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
@@ -135,6 +137,12 @@ def multi_label_key(config: Config, dataset: str) -> dict[str, bool]:
     return {"multi_label": True} if config.datasets[dataset].is_multi_label else {}
 
 
+def labels_key(config: Config, dataset: str) -> dict[str, str]:
+    """Return the setting of a variant that learns from fewer labels; none for other data sets."""
+    labels = config.swept(dataset, SWEPT_LABELS) or ALL
+    return {} if labels == ALL else {"labels": labels}
+
+
 def teacher_features(
     project: Project, dataset: str, run: str, pretraining: str, split: str, *, always: bool = False
 ) -> dict[str, str]:
@@ -146,7 +154,8 @@ def teacher_features(
     paths = project.paths
     views = config.teaching_views_of(dataset)
     videos = project.lists.videos(dataset) if views else []
-    if not always and all(video.label for video in videos if video.splits.get(split) == TRAIN):
+    are_labelled = all(video.label for video in videos if video.splits.get(split) == TRAIN)
+    if are_labelled and not (always or labels_key(config, dataset)):
         return {}
     delivered = config.recipe_of(dataset).evaluation.delivered
     files = {}
@@ -195,6 +204,7 @@ def finetune(
         "clip": changed_keys(recipe.clip),
         kind: changed_keys(section, {"like"}) | running_settings(config.jobs.finetune, section),
         "mirror": flips and depends.get("mirror", True),
+        **labels_key(config, dataset),
     }
     if section.head == "probe" and config.datasets[dataset].own:
         settings["balance_classes"] = True
@@ -208,6 +218,7 @@ def finetune(
             {"evaluation": {kind: training_settings(section)}},
             depends,
             data.depends(),
+            labels_key(config, dataset),
         ),
         protocol=kind,
         name=protocol,
@@ -363,16 +374,17 @@ def _metrics(
         settings[kind] = changed_keys(section, {"like"})
     finetune_version = STAGES["ensemble" if cell.view in ENSEMBLES else "evaluate_finetuned"]
     version = finetune_version if isinstance(section, Finetune) else version_of(kind)
+    labels = labels_key(project.config, dataset)
     job = project.job(
         project.paths.metrics(dataset, *cell),
         _title(dataset, cell.protocol),
         inputs,
-        merged({"version": version, "kind": kind, "seed": seed, "evaluation": recorded}, depends),
+        merged({"version": version, "kind": kind, "seed": seed, "evaluation": recorded}, depends, labels),
         protocol=kind,
         name=cell.protocol,
         split=cell.split,
         seed=seed,
-        settings=merged(settings, extra_settings),
+        settings=merged(settings, extra_settings, labels),
         **options,
     )
     return replace(job, code=plugin_code([PROTOCOLS[kind].part], section))

@@ -217,7 +217,8 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
         views = [view]
         depends = {"version": {view: 1}, **_model(source_of(config, dataset, view))}
     else:
-        is_alone = view_named(view).origin or (view,) in passes(recipe, config.views_of(dataset))
+        has_one_network = ("pose", "mask") in passes(recipe, config.views_of(dataset))
+        is_alone = view and not (has_one_network and view in ("pose", "mask"))
         views = [view] if is_alone else ["mask", "pose"]
         depends = {"version": {name: extraction_version(name, backend_of(recipe, name)) for name in views}}
     depends["extraction"] = config.extraction_of(dataset).in_use(map(command, views))

@@ -7,8 +7,9 @@ one owner: the original data set, or else the variant with the fewest changes. A
 from collections.abc import Callable
 from typing import Any
 
+from cocon.config.schema.config import SWEPT_VIEWS
 from cocon.config.sweeps import subsets, variant_name
-from cocon.registry.pretrainings import RANDOM, STAGE1
+from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES
 from cocon.workflow.jobs import Job
@@ -86,7 +87,16 @@ class SharedPaths(Paths):
             return self.owner(dataset, encoders.initialise, run, view)
         if pretraining == STAGE1:
             return self.owner(dataset, encoders.pretrain_stage1, run, view)
+        if self.config.swept(dataset, SWEPT_VIEWS) and PRESETS[pretraining].keeps_views_apart:
+            dataset = self._with_all_views(dataset)
         return self.owner(dataset, encoders.pretrain_stage2, run, pretraining)
+
+    def _with_all_views(self, dataset: str) -> str:
+        """Return the variant that has the data set's own views instead, if they include the swept ones."""
+        original, changes = self.config.variants[dataset]
+        other = variant_name(original, {key: value for key, value in changes.items() if key != SWEPT_VIEWS})
+        has_views = set(self.config.views_of(dataset)) <= set(self.config.views_of(original))
+        return other if has_views and other in self.config.datasets else dataset
 
     def owner(self, dataset: str, make_job: Callable[..., Job], *wildcards: str) -> str:
         """Return the data set in whose folder the result of a job lies."""

@@ -10,7 +10,7 @@ from cocon.errors import ConfigError
 from cocon.text.brace_paths import expanded, packed
 from cocon.training.network_file import load_network
 from cocon.workflow.project import Project
-from cocon.workflow.stages import ablations
+from cocon.workflow.stages import ablations, encoders, evaluation, extraction
 from cocon.workflow.stages.shared_paths import SharedPaths
 from tests import tiny
 from tests.tables import read_csv
@@ -97,6 +97,99 @@ def test_a_key_that_nothing_reads_is_refused() -> None:
     project = project_with({LAMBDA: [1, 3], "pretraining.loss.queue": [8, 16]})
     with pytest.raises(ConfigError, match=r"no result of this ablation depends on pretraining\.loss\.queue"):
         ablations.compare(project, "demo", "a")
+
+
+def four_views(sweep: dict[str, Any], keys: dict[str, Any] | None = None) -> Project:
+    """An ablation of `ours`, which is based on one data set and evaluates the encoders of another."""
+    datasets = {
+        "demo": DEMO,
+        "other": DEMO | {"pretrain_on": "demo"},
+        "source": {"kind": "demo", "based_on": "demo", "recipe": "framed"},
+        "ours": {"kind": "demo", "based_on": "other", "recipe": "framed", "pretrain_on": "source"},
+    }
+    ablation = ABLATION | {
+        "dataset": "ours",
+        "pretrainings": ["random", "cpc", "cocon", "cmc"],
+        "sweep": sweep,
+    }
+    document = document_with(datasets=datasets, ablations={"a": ablation})
+    document["recipes"]["framed"] = {"clip": {"framing": "persons"}}
+    project = Project(Config.model_validate(with_keys(document, keys or {})))
+    add_variants(project.config)
+    project.paths = SharedPaths(project)
+    return project
+
+
+def test_sets_of_views_repeat_only_the_trainings_that_compare_views() -> None:
+    project = four_views({"views": [["pose", "mask", "flow", "rgb"], ["flow", "rgb"]]})
+    original = results(project, "ours")
+    assert results(project, variant_name("ours", {"views": ("rgb", "flow", "mask", "pose")})) == original
+    two = variant_name("ours", {"views": ("rgb", "flow")})
+    variant = results(project, two)
+    repeated = [stage for stage in original if variant[stage] != original[stage]]
+    assert repeated == ["cocon", "features", "linear", "finetune"]
+    for pretraining in ("random", "cpc"):
+        cell = ("", pretraining, "rgb", "linear", "1")
+        assert project.paths.metrics(two, *cell) == project.paths.metrics("ours", *cell)
+    training = encoders.pretrain_stage2(project, project.config.trained_on(two), "", "cocon")
+    assert training.depends["views"] == ["flow", "rgb"]
+    assert training.depends["clip"]["framing"] == "persons"
+    assert training.inputs["shards"] == project.paths.shards_read("demo", ["rgb", "flow", "pose"])
+
+
+def test_a_set_of_one_view_has_the_pretrainings_that_need_no_other() -> None:
+    sweep = {"views": [["rgb", "pose"], ["rgb"]]}
+    metrics = ablations.compare(four_views(sweep), "ours", "a").inputs["metrics"]
+    assert sum("/cmc/rgb/" in path for path in metrics) == 1
+    assert sum("/cocon/rgb/" in path for path in metrics) == 2
+    with pytest.raises(ConfigError, match="cmc needs two views, not rgb alone"):
+        ablations.compare(four_views(sweep, {"ablations.a.pretrainings": ["cmc"]}), "ours", "a")
+
+
+def test_a_data_set_adds_a_view_to_the_shards_of_its_base() -> None:
+    keys = {"datasets.demo.views": ["rgb", "pose"], "datasets.source.views": ["rgb", "mask", "pose"]}
+    keys |= {"datasets.other.views": ["rgb", "pose"]}
+    project = four_views({}, keys)
+    assert project.paths.shards("source", "mask") == ["results/demo/shards/mask/00000.h5"]
+    for view in ("mask", "pose"):  # a common job would extract the finished poses again
+        assert extraction.extract(project, "demo", "00000", view).results == (f"demo/shards/{view}/00000.h5",)
+    with pytest.raises(ValueError, match=r"move these keys to recipes\.r"):
+        four_views({}, keys | {"recipes.framed.extraction.mask.short_side": 99})
+
+
+def test_fewer_labels_repeat_only_the_classifiers() -> None:
+    project = four_views({"labels": ["3", "10 %", "all"]})
+    original = results(project, "ours")
+    assert results(project, variant_name("ours", {"labels": "all"})) == original
+    few = variant_name("ours", {"labels": "10%"})
+    variant = results(project, few)
+    assert [stage for stage in original if variant[stage] != original[stage]] == ["linear", "finetune"]
+    for job in (
+        evaluation.evaluate_features(project, few, "", "cpc", "rgb", "retrieval", "1"),
+        evaluation.ensemble(project, few, "", "cpc", "retrieval", "1"),
+        evaluation.finetune(project, few, "", "cpc", "rgb", "finetune", "1"),
+    ):
+        assert '"labels":"10%"' in job.options[job.options.index("--settings") + 1]
+
+
+@pytest.mark.parametrize(
+    ("sweep", "keys", "message"),
+    [
+        ({"views": ["rgb", "flow"]}, {}, "each value is a list of views"),
+        ({"views": [["rgb", "depth"]]}, {}, "'depth' is not among the top-level views"),
+        ({"views": [["rgb", "flow"], ["flow", "rgb"]]}, {}, "a list of different values"),
+        ({"labels": [0.1]}, {}, "'0.1' is no amount of labels"),
+        ({"labels": ["100%", "all"]}, {}, "a list of different values"),
+        (
+            {"labels": [1], "pretraining.result": ["best"], "pretraining.best_by": ["probe"]},
+            {"ablations.a.dataset": "source"},
+            "chooses its best epoch by all labels",
+        ),
+    ],
+)
+def test_faulty_views_and_labels_get_a_sentence(sweep: Any, keys: dict[str, Any], message: str) -> None:
+    with pytest.raises(ConfigError, match=message):
+        four_views(sweep, keys).config.check("ablations.a")
 
 
 def test_the_files_of_a_large_sweep_fit_a_command_line() -> None:
