@@ -175,6 +175,7 @@ def _encoded(
 ) -> Features:
     """Return the features by a trained network, which ``encoder`` loads at its first call."""
     from cocon.features.clips.encode import encode_videos
+    from cocon.models.foreign import clip_for
     from cocon.training.devices import world
 
     network, info = encoder()
@@ -183,7 +184,7 @@ def _encoded(
             network,
             shards,
             ids,
-            settings.clip or info.clip,
+            clip_for(network.encoder, settings.clip or info.clip),
             pretraining=info.pretraining,
             device=process.device,
             batch_size=args.batch_size,

@@ -1,4 +1,4 @@
-"""Reads what a result must say about its trainings: that one has failed, or began with labels."""
+"""Reads what a result must say about its trainings: that one failed, had labels, or ran elsewhere."""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -44,15 +44,27 @@ def notes_of_training(log: Path, name: str) -> list[str]:
     return notes
 
 
+def notes_of_checkpoints(encoders: Sequence[Path]) -> list[str]:
+    """Return what a table says of its rows from ``checkpoints``, given the files of ``cocon import``."""
+    names = dict.fromkeys(path.parent.name for path in encoders)
+    notes = [f"{name} was trained elsewhere, and may have seen the test videos." for name in names]
+    return list(dict.fromkeys([*notes, *filter(None, (_metadata(path).get("note") for path in encoders))]))
+
+
 def _initial_weights(checkpoint: Path) -> str:
     """Return the data set whose weights an encoder started from, or "" if none or unknown."""
-    with suppress(OSError, ValueError, KeyError, MemoryError, OverflowError), checkpoint.open("rb") as file:
+    weights = str(_metadata(checkpoint).get("network", {}).get("weights", "random"))
+    return "" if weights == "random" else weights
+
+
+def _metadata(encoder: Path) -> dict[str, Any]:
+    """Return what an encoder's file says of itself; nothing if it is missing or damaged."""
+    with suppress(OSError, ValueError, KeyError, MemoryError, OverflowError), encoder.open("rb") as file:
         # The header of a safetensors file: a summary needs neither that package nor torch.
         header_length = int.from_bytes(file.read(8), "little")
         header = parse_object(file.read(header_length))
-        weights = str(parse_object(header["__metadata__"]["cocon"])["network"]["weights"])
-        return "" if weights == "random" else weights
-    return ""
+        return parse_object(header["__metadata__"]["cocon"])
+    return {}
 
 
 def read_lines(path: Path) -> Iterator[dict[str, Any]]:

@@ -18,7 +18,12 @@ class EncoderNetwork(nn.Module, ABC):
     Args:
         channels: channels of the view, C.
         features: D.
+
+    Attributes:
+        unit_length: whether :func:`cocon.models.network.encode_blocks` normalises its features.
     """
+
+    unit_length = True
 
     def __init__(self, channels: int, features: int) -> None:
         super().__init__()

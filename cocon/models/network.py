@@ -104,8 +104,10 @@ def build_network(view: str, settings: Network) -> ViewNetwork:
 
 
 def encode_blocks(encoder: EncoderNetwork, x_BNCKHW: Tensor) -> Tensor:
-    """Return the L2-normalised features (B, N, D, S, S) that an encoder gives for N blocks."""
-    z_FDSS = F.normalize(encoder(x_BNCKHW.flatten(0, 1)), dim=1)
+    """Return the features (B, N, D, S, S) of N blocks, L2-normalised unless the encoder is used otherwise."""
+    z_FDSS = encoder(x_BNCKHW.flatten(0, 1))
+    if encoder.unit_length:
+        z_FDSS = F.normalize(z_FDSS, dim=1)
     result: Tensor = z_FDSS.unflatten(0, x_BNCKHW.shape[:2])
     return result
 

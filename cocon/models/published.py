@@ -14,8 +14,8 @@ from cocon.models.tensor_names import TORCHVISION, TORCHVISION_HEADS
 from cocon.registry.views import VIEWS
 
 #: the normalisation that these weights were trained with
-_MEAN = (0.43216, 0.394666, 0.37645)
-_STD = (0.22803, 0.22145, 0.216989)
+KINETICS_MEAN = (0.43216, 0.394666, 0.37645)
+KINETICS_STD = (0.22803, 0.22145, 0.216989)
 
 
 def load_published(encoder: EncoderNetwork, name: str) -> None:
@@ -55,8 +55,8 @@ def adapt_input(encoder: EncoderNetwork) -> None:
     first = next(module for module in encoder.modules() if isinstance(module, Conv7x7))
     norm = next(module for module in encoder.modules() if isinstance(module, torch.nn.BatchNorm3d))
     ours = VIEWS["rgb"]
-    their_std = torch.tensor(_STD)
-    shift = (torch.tensor(ours.mean) - torch.tensor(_MEAN)) / their_std
+    their_std = torch.tensor(KINETICS_STD)
+    shift = (torch.tensor(ours.mean) - torch.tensor(KINETICS_MEAN)) / their_std
     assert norm.running_mean is not None
     norm.running_mean -= (first.weight * shift[:, None, None]).sum((1, 2, 3))
     first.weight *= (torch.tensor(ours.std) / their_std)[:, None, None]

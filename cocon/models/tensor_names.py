@@ -6,7 +6,7 @@ Theirs differ in names, and in that every convolution of an encoder is 3D. The n
 
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from torch import Tensor, nn
 
@@ -30,6 +30,10 @@ class Naming:
     renamings: Sequence[tuple[str, str]]
     extra_epsilon: float = 0.0
     dimensions: int = 5
+
+    def below(self, prefix: str) -> "Naming":
+        """Return the naming of the module as a part of a larger one, whose names begin with ``prefix``."""
+        return replace(self, renamings=(*self.renamings, ("^", prefix)))
 
     def their_name(self, name: str) -> str:
         """Return their name of one of our tensors."""

@@ -115,6 +115,7 @@ COMMANDS = {
         WORKFLOW_STEPS,
         "write encoders, their settings and a model card into one folder",
     ),
+    "import": Command("cocon.commands.import_checkpoint"),
     "relations": Command("cocon.commands.relations"),
     "neighbours": Command("cocon.commands.neighbours"),
     "sizes": Command("cocon.commands.sizes"),

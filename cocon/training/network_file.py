@@ -6,7 +6,7 @@ A file records its kind: an encoder, one file per view, or a classifier
 
 import json
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -25,6 +25,7 @@ from cocon.files import atomic_path
 from cocon.files.checked import CHECKSUM, as_type, checksum, in_short, parse_object, reading
 from cocon.migrations.networks import upgraded_network
 from cocon.models.encoder import encoder_class
+from cocon.models.foreign import Conventions, ForeignEncoder
 from cocon.models.network import ViewNetwork, build_network
 from cocon.models.plugin import PluginEncoder, rebuilding
 from cocon.models.tcn import Tcn
@@ -43,6 +44,8 @@ CHOSEN_BY = {
 }
 #: The entry of the metadata with the ``code`` of a plugin's encoder, and what it has ``saved``.
 PLUGIN = "plugin"
+#: The entry of the metadata with the conventions of an encoder that another code base has trained.
+_FOREIGN = "foreign"
 _ENCODER = "encoder"
 _METADATA = "cocon"
 _FORMAT = 2
@@ -110,13 +113,16 @@ def load_network(
     document, tensors = read_network(path, _ENCODER, "run `cocon init` or `cocon pretrain` first")
     stored = settings_in(document, path, "network", Network)
     clip = settings_in(document, path, "clip", Clip)
-    stored_view = document.pop("view")
+    stored_view = document["view"]
     pretraining = document.pop("pretraining", None)
     if not isinstance(pretraining, str) or not isinstance(document.get("extraction", {}), dict):
         raise CheckpointError(f"{path} does not record how it was trained", AGAIN)
-    info = EncoderInfo(stored_view, stored.of(stored_view), clip, pretraining, document)
+    extra = {key: value for key, value in document.items() if key != "view"}
+    info = EncoderInfo(stored_view, stored.of(stored_view), clip, pretraining, extra)
     if view is not None and info.view != view:
         raise CheckpointError(f"{path} is an encoder of the view '{info.view}', not of '{view}'")
+    if network is not None and _FOREIGN in document:
+        raise CheckpointError(f"{path} comes from `checkpoints`, and can only be evaluated")
     if network is not None and info.network != network.of(info.view):
         theirs = info.network.model_dump()
         ours = network.of(info.view).model_dump()
@@ -156,6 +162,8 @@ def write_network(path: Path, model: nn.Module, kind: str, document: dict[str, A
     document = {"format": _FORMAT, "kind": kind, "normalisation": normalisation, **document}
     if isinstance(encoder := getattr(model, "encoder", None), PluginEncoder):
         document[PLUGIN] = {"code": _code_of(encoder), "saved": encoder.saved}
+    if isinstance(encoder, ForeignEncoder):
+        document[_FOREIGN] = asdict(encoder.conventions)
     tensors = {name: tensor.detach().cpu().contiguous() for name, tensor in model.state_dict().items()}
     check_weights(f"the {kind} of the view {document['view']}", tensors)
     with atomic_path(path) as temporary:
@@ -331,8 +339,11 @@ def built_with(
         raise CheckpointError(f"{mismatch}: it has too few weights", AGAIN)
     with reading(path, "readable network", CheckpointError, missing="", damaged=AGAIN):
         plugin = as_type(dict[str, dict[str, Any]], document.get(PLUGIN, {}))
+        conventions = as_type(Conventions, document[_FOREIGN]) if _FOREIGN in document else None
     with rebuilding(plugin.get("saved", {})):
         model = build()
+    if conventions:
+        model.encoder = ForeignEncoder(document["view"], network, conventions)
     if isinstance(model.encoder, PluginEncoder):
         warn_of_changed_plugins(path, plugin.get("code", {}), _code_of(model.encoder))
     ours = {(name, x.shape, x.dtype) for name, x in model.state_dict().items()}

@@ -10,7 +10,7 @@ from cocon.config.schema import Network
 from cocon.errors import AssetError
 from cocon.files import weights
 from cocon.models.encoder import EncoderNetwork, build_encoder
-from cocon.models.published import _MEAN, _STD, adapt_input, load_torchvision
+from cocon.models.published import KINETICS_MEAN, KINETICS_STD, adapt_input, load_torchvision
 from cocon.models.tensor_names import TORCHVISION
 from cocon.registry.views import VIEWS
 from cocon.training.initialise import initial_network
@@ -58,7 +58,10 @@ def test_the_normalisation_is_that_of_the_weights() -> None:
         return network.stem1[0]((pixels - torch.tensor(mean).view(shape)) / torch.tensor(std).view(shape))
 
     with torch.no_grad():
-        expected, found = stem(encoder, _MEAN, _STD), stem(adapted, VIEWS["rgb"].mean, VIEWS["rgb"].std)
+        expected, found = (
+            stem(encoder, KINETICS_MEAN, KINETICS_STD),
+            stem(adapted, VIEWS["rgb"].mean, VIEWS["rgb"].std),
+        )
     torch.testing.assert_close(found[..., 2:-2, 2:-2], expected[..., 2:-2, 2:-2])
 
 
