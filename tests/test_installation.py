@@ -18,7 +18,7 @@ import pytest
 
 from cocon.installation import EXTRA_OF, PKG_RESOURCES, failed_import, how_to_install
 from cocon.machine.exit_status import explain
-from cocon.training.provenance import provenance, revision
+from cocon.training.provenance import provenance, revision, uncommitted_changes
 from cocon.versions import __version__
 from view_extractors.base import Resources
 from view_extractors.networks.devices import uses_gpu
@@ -289,7 +289,9 @@ def test_asking_for_the_revision_writes_nothing_into_the_clone(
         command = ["git", "-c", "user.name=A", "-c", "user.email=a@example.org", *arguments]
         return subprocess.check_output(command, cwd=tmp_path, text=True).strip()
 
-    file, index = tmp_path / "code.py", tmp_path / ".git" / "index"
+    file, index = tmp_path / "cocon/training/code.py", tmp_path / ".git" / "index"
+    file.parent.mkdir(parents=True)
+    (tmp_path / "config.yaml").write_text("seed: 1\n")
     file.write_text("a = 1\n")
     git("init", "--quiet")
     git("add", ".")
@@ -301,6 +303,14 @@ def test_asking_for_the_revision_writes_nothing_into_the_clone(
     assert index.read_bytes() == before
     file.write_text("a = 2\n")
     assert revision.__wrapped__() == git("rev-parse", "HEAD") + "-dirty"
+
+    (tmp_path / "config.yaml").write_text("seed: 2\n")
+    monkeypatch.setattr("cocon.training.provenance.revision", revision.__wrapped__)
+    (tmp_path / "changes.patch").write_text(uncommitted_changes())
+    assert index.read_bytes() == before
+    git("checkout", "--quiet", ".")
+    git("apply", "changes.patch")
+    assert (file.read_text(), (tmp_path / "config.yaml").read_text()) == ("a = 2\n", "seed: 1\n")
 
 
 @pytest.mark.parametrize(

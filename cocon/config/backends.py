@@ -53,6 +53,8 @@ def stored_backends(config: Config, dataset: str) -> dict[str, str] | None:
     folders = [config.results / config.owner_of_shards(name) for name in (dataset, source, *linked)]
     for folder in filter(_has_begun, folders):
         return _read(folder / FILE) if (folder / FILE).exists() else {}
+    if dataset in config.made.backends:  # a run is repeated
+        return config.made.backends[dataset]
     for folder in folders:
         if (folder / FILE).exists():
             backends = _read(folder / FILE)

@@ -61,7 +61,7 @@ def apply_stored_defaults(config: Config, *, lenient: bool = False) -> None:
         if name not in config.datasets:  # it was set aside together with one that it depends on
             continue
         try:
-            if stored := _stored_for(config, name):
+            if stored := _of_kept_run(config, name) or _stored_for(config, name):
                 _apply(config, name, stored)
         except CoConError as error:
             if not lenient:
@@ -106,11 +106,16 @@ def _recipe_on(stored: Document, config: Config, names: list[str], source: str) 
     return validated(Recipe, merged(nested(kept), recipe.document_with({})), source, {})
 
 
+def _of_kept_run(config: Config, dataset: str) -> Document | None:
+    """Return a data set's defaults in a run's kept settings. They override stored ones, which stay."""
+    return None if has_new_defaults(dataset) else config.made.defaults.get(dataset)
+
+
 def _stored_for(config: Config, dataset: str) -> Document | None:
     """Return the stored defaults of a data set. A new one takes those of the shards or encoders it reads."""
     if has_new_defaults(dataset):
         return None
-    if stored := opened_defaults(config.results / dataset, config, dataset):
+    if stored := opened_defaults(config.results / dataset, config, dataset) or _of_kept_run(config, dataset):
         return stored
     of_shards, of_encoders = (
         opened_defaults(config.results / name, config, name)
@@ -142,15 +147,27 @@ def _dataset_keys(section: Dataset) -> Document:
 def defaults_to_store(config: Config, dataset: str) -> Document | None:
     """Return the content that a data set's file of defaults should have, or None if it has that."""
     stored = _stored_for(config, dataset) or {}
+    document = {"corrected_up_to": __version__, **_completed(config, dataset, stored)}
+    file = config.results / dataset / FILE
+    return None if file.is_file() and as_snakemake_reads(file) == document else document
+
+
+def defaults_in_use(config: Config, dataset: str) -> Document:
+    """Return the defaults below the user's settings of a data set, with only the recipes that it has."""
+    stored = _of_kept_run(config, dataset) or _stored_for(config, dataset) or {}
+    defaults = _completed(config, dataset, stored)
+    names = [name for name in _recipe_names(config, dataset) if config.default_recipes.get(name)]
+    return defaults | {"recipes": {name: defaults["recipes"][name] for name in names}}
+
+
+def _completed(config: Config, dataset: str, stored: Document) -> Document:
+    """Return stored defaults with today's for the recipes and keys that they lack."""
     names = [name for name in _recipe_names(config, dataset) if name in config.default_recipes]
-    document = {
-        "corrected_up_to": __version__,
+    return {
         "recipes": {name: config.default_recipes[name] for name in names} | stored.get("recipes", {}),
         "recipe_keys": merged(_recipe_keys(), stored.get("recipe_keys", {})),
         "dataset_keys": _dataset_keys(config.datasets[dataset]) | stored.get("dataset_keys", {}),
     }
-    file = config.results / dataset / FILE
-    return None if file.is_file() and as_snakemake_reads(file) == document else document
 
 
 def store_defaults(folder: Path, document: Document) -> None:

@@ -9,7 +9,8 @@ A key has the value of the last of these that sets it:
 5. the files of ``--configfile``;
 6. ``--config``, or the ``settings`` of ``fit``.
 
-A project stores 1 and our recipes when it begins, see :mod:`cocon.config.defaults`.
+A project stores 1 and our recipes when it begins, see :mod:`cocon.config.defaults`. The file that a run has
+kept replaces all that comes before it, see :mod:`cocon.config.kept`.
 """
 
 import json
@@ -22,7 +23,7 @@ from typing import Any
 
 from pydantic import BaseModel, Field
 
-from cocon.config import PROGRAM, flat, merged
+from cocon.config import PROGRAM, flat, kept, merged
 from cocon.config.backends import apply_stored_backends
 from cocon.config.bundled import bundled_recipes, is_bundled
 from cocon.config.defaults import apply_stored_defaults
@@ -30,6 +31,7 @@ from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, FolderDataset, Section, ViewExtraction
 from cocon.config.schema.datasets import KNOWN_FILES
+from cocon.config.schema.made import KEY, Made
 from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import ConfigError
@@ -95,6 +97,11 @@ def load_config(
     log.debug("reading %s", name)
     _refuse_foreign(paths[0])
     document, places, sources = stacked(paths, overrides)
+    made = Made()
+    if kept_files := [file.path for file in sources if file.path in paths and KEY in file.document]:
+        made = kept.read_made(kept_files[0])
+        del document[KEY]
+        document = kept.completed(document, made, workdir)
     named = validated(_Plugins, {"plugins": document.get("plugins", ())}, name, places)
     load_plugins(workdir / file for file in named.plugins)
     config = validated(Config, document, name, places, lenient=lenient)
@@ -102,11 +109,12 @@ def load_config(
         if os.path.lexists(part) and not part.is_dir():
             fault = f"{name}: 'results' is {config.results}, but {part} is a file"
             raise ConfigError(fault, "give the name of a folder")
+    default_recipes, users_keys = _defaults_and_users_keys(sources)
+    config.note_sources(default_recipes | kept.default_recipes(made), users_keys, made)
     apply_stored_backends(config, lenient=lenient)
     for dataset, section in config.datasets.items():
         if isinstance(section, FolderDataset):
             config.datasets[dataset] = with_known_files(section, config.results / dataset)
-    config.note_sources(*_defaults_and_users_keys(sources))
     apply_stored_defaults(config, lenient=lenient)
     return config
 
@@ -154,7 +162,8 @@ def stacked(
     """Merge several files, and return the document, the file and line of each dotted key, and its sources.
 
     Later files override earlier ones, key by key, and all of them override what they include. The keys of
-    included files come last, so that the first data set is one of the files themselves.
+    included files come last, so that the first data set is one of the files themselves. A file that a run has
+    kept is complete, so those before it are left out.
 
     Args:
         paths: the files.
@@ -165,6 +174,8 @@ def stacked(
         ConfigError: when a file cannot be read.
     """
     files = [_read(path, _display_name(path)) for path in paths]
+    first = max((number for number, file in enumerate(files) if KEY in file.document), default=0)
+    files = files[first:]
     document = merged(*(file.document for file in files))
     included = [included_file for file in files for included_file in file.included()]
     sources = list(files)

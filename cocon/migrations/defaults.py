@@ -44,10 +44,16 @@ def opened_defaults(folder: Path, config: Config, dataset: str = "") -> Document
     """
     stored = _read(folder)
     if "corrected_up_to" in stored:
-        stored["recipe_keys"] = without_retired({"recipes": {"": stored["recipe_keys"]}})["recipes"][""]
-        return without_retired(stored)
+        return in_todays_form(stored)
     release = stored.get("release") or _release_by_tables(folder)
     return _of_release(release, config, dataset) if release else None
+
+
+def in_todays_form(stored: Document) -> Document:
+    """Return a data set's stored defaults without retired keys. A missing section raises ``KeyError``."""
+    defaults = {name: stored[name] for name in _SECTIONS}
+    defaults["recipe_keys"] = without_retired({"recipes": {"": stored["recipe_keys"]}})["recipes"][""]
+    return without_retired(stored | defaults)
 
 
 def corrected_up_to(folder: Path) -> str | None:

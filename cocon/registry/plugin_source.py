@@ -30,6 +30,13 @@ def sources_of(part: Part) -> list[str]:
     return sources + [_read(file) for file in sorted(_other_files(origin))]
 
 
+def modules_beside(plugin: Path) -> list[Path]:
+    """Return the modules in or below a plugin's folder that it imports, as paths from that folder."""
+    file = plugin.resolve()
+    modules = _other_files(Origin(file, line=0, package=""))
+    return sorted(module.relative_to(file.parent) for module in modules if module.is_relative_to(file.parent))
+
+
 def _needed(statements: list[ast.stmt], origin: Origin) -> list[ast.stmt]:
     """Leave out the registrations of other parts, and the definitions and imports that nothing else uses."""
     registrations = {part.origin.line for part in PARTS.values() if part.origin.file == origin.file}

@@ -3,6 +3,7 @@
 import json
 import platform
 import subprocess
+from contextlib import suppress
 from functools import cache
 from importlib import metadata
 from pathlib import Path
@@ -10,6 +11,8 @@ from pathlib import Path
 from cocon.versions import __version__
 
 _PACKAGES = ("torch", "numpy")
+#: the source code, as paths from this folder
+_CODE = [f"../../{name}" for name in ("cocon", "view_extractors", "workflow", "Snakefile")]
 
 
 @cache
@@ -22,18 +25,31 @@ def provenance() -> dict[str, str]:
 @cache
 def revision() -> str:
     """Return the git revision of this code, with ``-dirty`` if it has changes; "" if there is none."""
-    file = Path(__file__)
-
-    def git(*arguments: str) -> str:
-        command = ["git", "--no-optional-locks", "-C", str(file.parent), *arguments]
-        return subprocess.run(command, capture_output=True, text=True, check=True, timeout=10).stdout.strip()
-
     try:
-        git("ls-files", "--error-unmatch", file.name)  # not just any repository around an installed package
+        # Not just any repository around an installed package.
+        _git("ls-files", "--error-unmatch", Path(__file__).name)
         # Not `describe --dirty`: it writes git's index, and a job that dies there leaves the clone locked.
-        return git("rev-parse", "HEAD") + ("-dirty" if git("status", "--porcelain", "-uno") else "")
+        return _git("rev-parse", "HEAD").strip() + ("-dirty" if _git("status", "--porcelain", "-uno") else "")
     except (OSError, subprocess.SubprocessError):
         return _installed_revision()
+
+
+def uncommitted_changes() -> str:
+    """Return the patch from the revision to this code, for ``git apply``; "" if the code has no changes.
+
+    It leaves out files of settings, which may have secrets, and files that git does not track.
+    """
+    with suppress(OSError, subprocess.SubprocessError):
+        if revision().endswith("-dirty"):
+            # Unlike `git diff`, it follows no setting of the user's, and never writes the index.
+            return _git("diff-index", "--patch", "--binary", "HEAD", "--", *_CODE)
+    return ""
+
+
+def _git(*arguments: str) -> str:
+    command = ["git", "--no-optional-locks", "-C", str(Path(__file__).parent), *arguments]
+    done = subprocess.run(command, capture_output=True, check=True, timeout=10)
+    return done.stdout.decode(errors="replace")
 
 
 def _installed_revision() -> str:

@@ -35,6 +35,7 @@ from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import given_files, settings_with
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
+from cocon.workflow.records.runs import settings_file
 from cocon.workflow.records.store import read
 from cocon.workflow.setup.fit import CALLED_BY_FIT
 from cocon.workflow.stages.shared_paths import SharedPaths
@@ -233,12 +234,24 @@ class ForgottenSettings:
         if _CONFIG in causes:
             missing += _options_of(self._missing_keys(former))
             words += [_CONFIG, *(_as_argument(key, value) for key, value in wanted.changes.items())]
+        hint = (
+            f"keep them with `{shlex.join(words)}`, or replace them by adding "
+            f"`--forcerun {shlex.quote(to_force)}`"
+        )
+        if kept := self._kept_settings([job for job, _ in forgotten]):
+            hint += f"\n  hint: that run has kept all its settings, for --configfile, in {kept}"
         return ConfigError(
             f"the command lacks {listed(missing, quoted=False)} of an earlier run, and so would replace "
             f"these results: {titles}",
-            f"keep them with `{shlex.join(words)}`, or replace them by adding "
-            f"`--forcerun {shlex.quote(to_force)}`",
+            hint,
         )
+
+    def _kept_settings(self, jobs: Sequence[Job]) -> Path | None:
+        """Return the file of settings of the run that has made some results, if that was a single run."""
+        config = self._project.config
+        runs = set(map(self._project.records.run, jobs))
+        results = config.results / config.original_of(jobs[0].dataset)
+        return settings_file(results, runs.pop()) if len(runs) == 1 else None
 
 
 def _error_without_names(job: Job, values: dict[str, Any], to_force: str) -> ConfigError:

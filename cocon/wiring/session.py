@@ -35,6 +35,7 @@ from cocon.wiring.downloads import Downloads
 from cocon.wiring.execution import Execution, speed_up_local_jobs
 from cocon.wiring.finished import FinishedResults
 from cocon.wiring.forgotten_settings import ForgottenSettings
+from cocon.wiring.kept_run import KeptRun
 from cocon.wiring.machine import Machine
 from cocon.wiring.metadata import Metadata
 from cocon.wiring.own_folders import OwnFolders
@@ -108,6 +109,7 @@ class Session:
         self._finished = FinishedResults(workflow, self.project.records, self.reruns)
         self._metadata = Metadata(workflow, self.project, self.reruns)
         self._forgotten_settings = ForgottenSettings(workflow, self.project, self.reruns, self.request)
+        self._kept_run = KeptRun(workflow, self.project, self.reruns, self.request)
         self._own_folders = OwnFolders(workflow, self.project, self.reruns, self._locks)
         self._execution = Execution(workflow)
         self._process_guard = ExitStack()
@@ -140,6 +142,7 @@ class Session:
         self.machine.limit_memory()
         self.machine.limit_timed_jobs()
         choose_backends(self.config, has_gpu=self.machine.gpus.of_job() > 0)
+        self._kept_run.before_planning()
         self.request.report_settings()
         self.request.report_views()
         options.delete_hidden_shards(self.workflow.dag)
@@ -246,6 +249,8 @@ class Session:
             self.repairs.before_jobs()
             self._finished.before_jobs()
         self._save_metadata()
+        if not self.workflow.touch:
+            self._kept_run.before_jobs()  # it copies the ledgers, which have only now been saved
 
     def _save_metadata(self) -> None:
         free_datasets = self._free_datasets()
@@ -270,6 +275,7 @@ class Session:
         """Put back what unfinished jobs should have replaced, and note what the others have made."""
         self._finished.after_jobs()
         self._metadata.after_jobs(self._finished.has_finished, self.repairs)
+        self._kept_run.after_jobs(self._finished.has_finished)
 
     @checked
     def on_error(self) -> None:

@@ -21,6 +21,7 @@ from cocon.config.schema.datasets import Dataset, DemoDataset, FolderDataset
 from cocon.config.schema.evaluation import Evaluation, PretrainingName
 from cocon.config.schema.extraction import BackendName, Extraction
 from cocon.config.schema.jobs import Jobs
+from cocon.config.schema.made import Made
 from cocon.config.schema.model_views import faults_of_model_views
 from cocon.config.schema.network import Network
 from cocon.config.schema.observed import ObservedView
@@ -166,6 +167,7 @@ class Config(Section):
     paper: tuple[str, ...] = Field((), description="datasets that fill the paper's table of results")
     _default_recipes: dict[str, Any] = PrivateAttr(default_factory=dict)
     _users_keys: Collection[str] = PrivateAttr(default=())
+    _made: Made = PrivateAttr(default_factory=Made)
     _kept: dict[str, Recipe] = PrivateAttr(default_factory=dict)
     _completed_recipes: dict[str, Recipe] = PrivateAttr(default_factory=dict)
     _chosen_backends: dict[str, dict[str, str]] = PrivateAttr(default_factory=dict)
@@ -177,6 +179,8 @@ class Config(Section):
     @field_validator("container", "shard_storage", mode="before")
     @classmethod
     def _expanded(cls, value: Any) -> Any:
+        if value is None:  # as Snakemake reads `--config container=`
+            return ""
         return expanded(value) if isinstance(value, str) else value
 
     @field_validator("datasets", mode="wrap")
@@ -446,10 +450,16 @@ class Config(Section):
         """Give a data set its recipe on top of its stored defaults, see :mod:`cocon.config.defaults`."""
         self._kept[dataset] = recipe
 
-    def note_sources(self, default_recipes: dict[str, Any], users_keys: Collection[str]) -> None:
+    def note_sources(self, default_recipes: dict[str, Any], users_keys: Collection[str], made: Made) -> None:
         """Note our recipes among those of the files, and the user's keys, such as ``small.clip.stride``."""
         self._default_recipes = default_recipes
         self._users_keys = users_keys
+        self._made = made
+
+    @property
+    def made(self) -> Made:
+        """How the run was made whose kept settings these are; empty for any other settings."""
+        return self._made
 
     @property
     def default_recipes(self) -> dict[str, Any]:

@@ -7,6 +7,7 @@
 * ``contents``: the hashes of the outputs, which a run adds; see :mod:`cocon.workflow.records.outputs`.
 * ``gone``: the videos of a shard whose files were gone when it was written.
 * ``code``: the version of the source code, for results of neural networks.
+* ``run``: the name of the run that has made it; see :mod:`cocon.workflow.records.runs`.
 * ``fault``: why the result is out of date, if a mended fault has touched it; see :mod:`cocon.migrations`.
 * ``pending``: true if a rerun of the job has been asked for, and has not finished.
 """
@@ -27,6 +28,8 @@ from cocon.training.source_code import edited_folders, upgraded
 from cocon.workflow.jobs import GIVEN_ENCODERS, LABELLED_VIDEOS, Job
 
 FOLDER = "made"
+#: Hands the name of the run to its jobs. Their commands stay the same, also if a cluster plans them anew.
+RUN_VARIABLE = "COCON_MADE_BY"
 #: the entries that identify the data of a job
 _IDENTITIES = ("videos", LABELLED_VIDEOS)
 _BEFORE_FEATURES = ("received", "downloads/", "manifest", "shards/", "pretrain")
@@ -92,6 +95,10 @@ class Records:
         """Return the mended fault that has touched a job's results, in words; "" if none has."""
         return next(filter(None, (self._record(result).get("fault") for result in job.results)), "")
 
+    def run(self, job: Job) -> str:
+        """Return the name of the run that has made a job's results; "" if its record names none."""
+        return str(self._record(job.results[0]).get("run", ""))
+
     def has_made(self, job: Job) -> bool:
         """Return whether this project has made a job's results, which may otherwise be a user's copies."""
         result = job.results[0]
@@ -147,7 +154,8 @@ class Records:
         if job.gone:
             entries["gone"] = list(job.gone)
         text = json.dumps(entries, sort_keys=True, ensure_ascii=False)
-        record = f"'{{\"at\": '$(date +%s)', '{shlex.quote(text[1:])}"  # the shell fills in the time
+        by_shell = f"""'{{"at": '$(date +%s)', "run": "'"${{{RUN_VARIABLE}:-}}"'", '"""
+        record = by_shell + shlex.quote(text[1:])
         paths = [str(self.path(result)) for result in job.results]
         folders = shlex.join(dict.fromkeys(map(os.path.dirname, paths)))
         return f"mkdir -p {folders} && printf '%s\\n' {record} | tee {shlex.join(paths)} > /dev/null"

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from itertools import product
 
 from cocon.config import merged
+from cocon.config.kept import as_kept
 from cocon.config.keys_read import Document, values_of
 from cocon.config.schema import Config
 from cocon.config.schema.config import SWEPT_LABELS, SWEPT_VIEWS
@@ -177,7 +178,7 @@ def _settings(config: Config, ablation: str) -> Document:
         "seed": config.seed,
         "views": list(config.views_of(section.dataset)),
         "ablations": {ablation: section.model_dump(mode="json")},
-        "datasets": {name: changed_keys(config.datasets[name], {"known_files"}) for name in datasets},
+        "datasets": {name: as_kept(config, name, changed_keys(config.datasets[name])) for name in datasets},
         "recipes": {
             config.datasets[name].recipe: config.recipe_of(name).model_dump(mode="json", by_alias=True)
             for name in datasets
