@@ -2,6 +2,7 @@
 
 import argparse
 import logging
+import os
 from pathlib import Path
 
 from cocon.commands.arguments import EncodedViews, add_shards
@@ -47,10 +48,17 @@ def run(args: argparse.Namespace) -> None:
         ConfigError: when the results folder does not exist.
     """
     from cocon.report.build import write_report
-    from cocon.report.inputs import Inputs
+    from cocon.report.inputs import Inputs, Training
+    from cocon.workflow.records.runs import code_of_run, records_of_trainings, settings_file
+    from cocon.workflow.records.store import RUN_VARIABLE
 
     if not args.results.is_dir():
         raise ConfigError(f"there is no folder {args.results}", "run the workflow first, with `cocon run`")
+    encoders = args.encoders or args.results / "pretrain"
+    trainings = {
+        name: Training(record.get("with", {}), code_of_run(encoders.parent, record.get("run", "")))
+        for name, record in records_of_trainings(encoders).items()
+    }
     inputs = Inputs(
         args.results,
         manifest=args.manifest,
@@ -60,8 +68,10 @@ def run(args: argparse.Namespace) -> None:
         title=args.title,
         views=args.views,
         pretraining=args.pretraining,
-        encoders=args.encoders,
+        encoders=encoders,
         settings=parse_settings(args.settings, ReportSettings),
+        trainings=trainings,
+        kept_settings=settings_file(args.results, os.environ.get(RUN_VARIABLE, "")),
     )
     output = args.output or args.results / "report.html"
     write_report(inputs, output)

@@ -1,7 +1,7 @@
 """Reads the inputs of the report: files of a results folder, any of which may be absent."""
 
 import logging
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import cache, cached_property
 from pathlib import Path
@@ -68,6 +68,13 @@ class Lead(NamedTuple):
     accuracy: ReportSection | None
 
 
+class Training(NamedTuple):
+    """How some encoders were trained: the ``settings`` that they depend on, and the ``code`` in words."""
+
+    settings: Mapping[str, Any]
+    code: str
+
+
 class Inputs:
     """Everything that the sections read; the paths default to their places in ``results``.
 
@@ -83,6 +90,8 @@ class Inputs:
         encoders: folder with one folder of checkpoints and logs per pretraining.
         settings: the part of the configuration that was used.
         shard_count: shards of a view; by default all that are there.
+        trainings: those of the encoders, by pretraining, and in stage 1 by view too: ``stage1/rgb``.
+        kept_settings: the file in which the run that writes the report keeps its settings.
 
     Attributes:
         videos: the manifest by id; empty when it is absent.
@@ -111,7 +120,11 @@ class Inputs:
         encoders: Path | None = None,
         settings: ReportSettings | None = None,
         shard_count: int | None = None,
+        trainings: Mapping[str, Training] | None = None,
+        kept_settings: Path | None = None,
     ) -> None:
+        self.trainings = trainings or {}
+        self.kept_settings = kept_settings
         self.results = results
         self.title = title or results.name
         self.encoders = encoders or results / "pretrain"

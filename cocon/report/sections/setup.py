@@ -16,7 +16,8 @@ from cocon.config import flat
 from cocon.config.schema import Clip, Network, Recipe
 from cocon.files.checked import parse_object
 from cocon.machine.host import available_cores, processor
-from cocon.report.inputs import Inputs, Missing, Values
+from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
+from cocon.report.inputs import Inputs, Missing, Training, Values
 from cocon.report.sections.resources import read_stages
 from cocon.shards import ShardSet
 from cocon.text.terminal import duration
@@ -47,10 +48,12 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     extracted = inputs.shards | inputs.published
     stored = {f"extraction of {view}": shards.shards[0].parameters for view, shards in extracted.items()}
     stored |= {f"checkpoint {inputs.pretraining}/{path.stem}": header for path, header in shown.items()}
+    trainings = _trainings_behind(inputs, inputs.pretraining)
+    stored |= {f"training {name}": training.settings for name, training in trainings.items()}
     return {
         "facts": {
             "Data": _data(inputs),
-            "Training": _learning(inputs, headers) | _encoders(inputs, shown),
+            "Training": _learning(inputs, headers) | _encoders(inputs, shown) | _origin(inputs),
             "Hardware": _machine(inputs),
             "Software": _software(),
         },
@@ -141,6 +144,30 @@ def _encoders(inputs: Inputs, shown: Headers) -> Facts:
     }
 
 
+def _trainings_behind(inputs: Inputs, pretraining: str) -> dict[str, Training]:
+    """Return the training of a pretraining's encoders, after those of stage 1 if it starts from these."""
+    stages = {pretraining}
+    if pretraining in PRESETS:
+        stages.add(start_of(pretraining))
+    names = [name for name in inputs.trainings if name.partition("/")[0] in stages]
+    names.sort(key=lambda name: not name.startswith(STAGE1))
+    return {name: inputs.trainings[name] for name in names}
+
+
+def _origin(inputs: Inputs) -> Facts:
+    """Name the code that has trained the encoders of the report, and the file of the run's settings."""
+    names_by_code: dict[str, dict[str, None]] = {}
+    for pretraining in (*inputs.pretrainings, inputs.pretraining):
+        for name, training in _trainings_behind(inputs, pretraining).items():
+            names_by_code.setdefault(training.code, {})[name] = None
+    trained_by = "; ".join(f"{', '.join(names)}: {code}" for code, names in names_by_code.items())
+    file = inputs.kept_settings
+    return {
+        "Trained by": trained_by if len(names_by_code) > 1 else "".join(names_by_code),
+        "Settings of this run": str(file.relative_to(inputs.results)) if file else "",
+    }
+
+
 def _networks(shown: Headers) -> str:
     """Describe the shown networks, naming the views if these have different ones."""
     views_by_network: dict[str, list[str]] = {}
@@ -173,7 +200,7 @@ def _gpus() -> list[str]:
 
 def _software() -> Facts:
     commit, dirty, _ = revision().partition("-dirty")
-    facts = {"Git revision": commit[:12] + (", with changes" if dirty else "")}
+    facts = {"Git revision of this report": commit[:12] + (", with changes" if dirty else "")}
     facts |= {"Python": platform.python_version(), "cocon": __version__}
     for package in _PACKAGES:
         with suppress(metadata.PackageNotFoundError):
