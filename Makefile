@@ -18,6 +18,8 @@ INSTALL_SLURM := sh tests/apt_install.sh "slurmctld slurmd munged slurmdbd maria
 	slurm-wlm munge slurmdbd mariadb-server-core mariadb-client-core
 INSTALL_GSTREAMER := sh tests/apt_install.sh /usr/share/doc/gir1.2-gst-rtsp-server-1.0 python3-gi \
 	gir1.2-gst-rtsp-server-1.0 gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad
+INSTALL_LATEX := sh tests/apt_install.sh "pdftotext /usr/share/doc/texlive-latex-recommended /usr/share/doc/lmodern" \
+	texlive-latex-recommended lmodern poppler-utils
 # the package with the server for the tests of S3 storage
 S3_SERVER := moto[server]
 # The tests with a mark, and only their files: collecting all takes half a minute.
@@ -29,7 +31,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo help coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
-.PHONY: test-windows test-macos test-oldest test-newest test-thorough test-rtsp
+.PHONY: test-windows test-macos test-oldest test-newest test-thorough test-rtsp test-latex
 
 ## demo: renders clips, trains a model on them, and draws the timeline of a new recording
 demo: .venv/run
@@ -86,6 +88,10 @@ test-rtsp: .venv/dev
 	@$(INSTALL_GSTREAMER)
 	COCON_TESTS_GSTREAMER=/usr/bin/python3 $(BIN)/python -m pytest $(call MARKED,rtsp)
 
+test-latex: .venv/dev
+	@$(INSTALL_LATEX)
+	$(BIN)/python -m pytest $(call MARKED,latex)
+
 test-gpu: .venv/dev
 	$(BIN)/python -m pytest -m gpu
 
@@ -120,6 +126,7 @@ release-environments: .venv/s3 .venv/slurm .venv-conda/cpu-torch.txt .venv-conda
 	@$(INSTALL_SLURM)
 	@$(INSTALL_WINE)
 	@$(INSTALL_GSTREAMER)
+	@$(INSTALL_LATEX)
 
 test-snakemake: .venv/dev
 	@set -e; for version in '==9.10.0' '<10'; do \

@@ -42,7 +42,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-snakemake, test-oldest, test-newest, test-thorough, test-s3, test-slurm, test-backends, test-browser, test-rtsp, test-hub, test-simulated-gpu, test-macos, lint-systems, docs]
+        target: [test-snakemake, test-oldest, test-newest, test-thorough, test-s3, test-slurm, test-backends, test-browser, test-rtsp, test-latex, test-hub, test-simulated-gpu, test-macos, lint-systems, docs]
     steps:
       - uses: actions/checkout@v5
       - run: make ${{ matrix.target }} PYTHON=python
