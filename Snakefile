@@ -30,7 +30,7 @@ wildcard_constraints:
         ]
     ),
     shard=r"\d{5}",
-    pretraining=values.any_of(PRETRAININGS),
+    pretraining=values.any_of([*PRETRAININGS, *values.checkpoints(CONFIG)]),
     protocol=values.any_of(values.protocols_with_input(CONFIG, FEATURES, FRAMES)),
     split=r"\w+",
 

@@ -17,6 +17,7 @@ STAGES: dict[str, int] = {
     "index": 1,
     "signals": 3,
     "initialise": 1,
+    "import": 1,
     "pretrain": 1,
     "teach": 1,
     "features": 1,

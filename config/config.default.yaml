@@ -111,6 +111,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     shards_of: ''  # dataset of the same videos whose shards are used; empty: its own
     pretrain_on: ''  # dataset whose encoders are evaluated; empty: this one
     encoders: null  # the folder pretrain of another project, whose encoders replace the pretraining [path or null]
+    # weights of other code bases, by a name that pretrainings can list and then by view: {dpc_k400: {rgb: dpc.pth.tar}}
+    # [sections]
+    checkpoints: {}
     start_from: null  # a folder of encoders, <view>.safetensors, from which stage 2 continues [path or null]
     # which videos are evaluated; choose validation while you compare settings, so that the test videos stay unseen
     # [test or validation]
@@ -134,8 +137,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
     # as in datasets.demo: splits, finetune_splits, views, model_views, published_models, published_teachers, observed,
-    # precomputed, based_on, shards_of, pretrain_on, encoders, start_from, evaluate_on, pretrain_split, track_videos,
-    # card_accuracies
+    # precomputed, based_on, shards_of, pretrain_on, encoders, checkpoints, start_from, evaluate_on, pretrain_split,
+    # track_videos, card_accuracies
     recipe: my_recipe
     shards: 1
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
@@ -163,7 +166,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
     # as in datasets.demo: finetune_splits, views, model_views, published_models, published_teachers, observed,
-    # precomputed, based_on, shards_of, pretrain_on, encoders, start_from, evaluate_on, track_videos, card_accuracies
+    # precomputed, based_on, shards_of, pretrain_on, encoders, checkpoints, start_from, evaluate_on, track_videos,
+    # card_accuracies
     recipe: my_recipe
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
@@ -531,15 +535,15 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         # probability that a block of tracks or of a sensor loses a handcrafted feature [number ≥ 0, < 1]
         dropped_measures: 0.2
     evaluation:  # Which encoders are evaluated, how, and with what weights the views are fused.
-      # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cocon_centred, cmc, nce,
-      # cmc_sync, cocon_nce or coclr]
+      # encoders that are evaluated: pretrainings, or a dataset's checkpoints [list, each random, stage1, cpc, cpc_sync,
+      # cpc_sim, cocon, cocon_centred, cmc, nce, cmc_sync, cocon_nce or coclr or text]
       pretrainings: [random, stage1, cocon]
       # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc, finetune_memdpc,
       # finetune_coclr, segmentation, and the names under own [list, each text]
       protocols: [linear, retrieval, finetune]
       # encoders that are evaluated by the slow protocols, which train on frames: linear_sgd and the kinds of finetune
-      # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cocon_centred, cmc, nce, cmc_sync, cocon_nce or
-      # coclr]
+      # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cocon_centred, cmc, nce, cmc_sync, cocon_nce or coclr
+      # or text]
       finetune_pretrainings: [random, cocon]
       # the protocol whose classifier the saved model has; linear: on frozen features, fitted on all labels; a kind of
       # finetune: the fine-tuned networks of the first split
@@ -667,8 +671,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
 ablations:  # by name; each gives the target ablation_<name>
   example:  # What each loss term contributes: several pretrainings with the same budget, over several seeds.
     dataset: demo  # name of the dataset, under datasets
-    # encoders that are compared [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cocon_centred, cmc, nce,
-    # cmc_sync, cocon_nce or coclr]
+    # encoders that are compared: pretrainings, or the dataset's checkpoints [list, each random, stage1, cpc, cpc_sync,
+    # cpc_sim, cocon, cocon_centred, cmc, nce, cmc_sync, cocon_nce or coclr or text]
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
     seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [integer ≥ 1]
     # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc,

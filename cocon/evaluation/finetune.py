@@ -38,6 +38,7 @@ from cocon.features.clips.encode import usable_videos
 from cocon.files import check_output, fingerprint, sha256_of
 from cocon.machine.threads import divided_threads
 from cocon.models.classifier import Classifier
+from cocon.models.foreign import clip_for
 from cocon.registry.protocols import PROTOCOLS
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
@@ -298,7 +299,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
     check_output(output)
     check_output(log)
     network, info = load_network(job.checkpoint, view=job.view)
-    clip = job.settings.clip or info.clip
+    clip = clip_for(network.encoder, job.settings.clip or info.clip)
     shards = open_view(job.shards, job.view, job.shard_count)
     videos = read_manifest(job.manifest)
     shards.check_videos(videos)

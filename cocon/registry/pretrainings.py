@@ -7,7 +7,7 @@ documents of results, loss, plans, report, model card. Ours are also rows of the
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -303,6 +303,11 @@ def add_preset(name: str, method: PretrainingMethod) -> None:
     WITHOUT_STAGE1.discard(name)
     if method.start == RANDOM:
         WITHOUT_STAGE1.add(name)
+
+
+def without_checkpoints(rows: Iterable[str]) -> tuple[str, ...]:
+    """Return the pretrainings among the rows of a table; the others name a data set's ``checkpoints``."""
+    return tuple(name for name in rows if name in PRETRAININGS)
 
 
 def main_of(names: Sequence[str]) -> str:

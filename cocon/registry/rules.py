@@ -73,6 +73,7 @@ RULES = {
     "score_shards": Rule(RunStage.VIEWS),
     "score_backends": Rule(RunStage.VIEWS),
     "initialise": Rule(RunStage.ENCODERS, initialises=RANDOM),
+    "import_checkpoint": Rule(RunStage.ENCODERS),
     "pretrain_stage1": Rule(RunStage.ENCODERS, trains=STAGE1, initialises=STAGE1),
     "pretrain_stage2": Rule(RunStage.ENCODERS, trains=STAGE2),
     "encoder": Rule(RunStage.ENCODERS),

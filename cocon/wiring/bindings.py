@@ -122,7 +122,7 @@ class Bindings:
 
     def files_by_view(self, wildcards: Any, input: Any) -> list[str]:
         """Return the inputs of the kind ``views`` as arguments of the form VIEW=FILE."""
-        views = self._session.config.encoded_views_of(wildcards.dataset)
+        views = self._session.config.evaluated_views_of(wildcards.dataset, wildcards.pretraining)
         return [f"{view}={file}" for view, file in zip(views, input.views, strict=True)]
 
     def growing(self, **resources: int | RuleFunction) -> dict[str, RuleFunction]:

@@ -59,7 +59,7 @@ class Paths:
         """Return the run whose encoders are evaluated on a split.
 
         Where every split has encoders of its own, only the later splits have subfolders. All splits share
-        the random encoders.
+        the random encoders, and checkpoints.
 
         Args:
             dataset: the data set that is evaluated.
@@ -73,7 +73,7 @@ class Paths:
         if (
             not trains_per_split
             or settings.encoders
-            or pretraining == RANDOM
+            or pretraining in (RANDOM, *settings.checkpoints)
             or split == settings.first_split
         ):
             return run
@@ -153,6 +153,10 @@ class Paths:
             return str(folder / pretraining / f"{view}.safetensors")
         return f"{self.run(dataset, run)}pretrain/{pretraining}/{view}.safetensors"
 
+    def imported(self, dataset: str = "{dataset}", name: str = "{pretraining}", view: str = "{view}") -> str:
+        """Return the encoder that is made of one of a data set's ``checkpoints``."""
+        return f"{self.dataset(dataset)}/imported/{name}/{view}.safetensors"
+
     def encoders(self, dataset: str, run: str, pretraining: str, views: Sequence[str]) -> list[str]:
         """Return the encoders of several views."""
         return [self.encoder(dataset, run, pretraining, view) for view in views]
@@ -197,7 +201,7 @@ class Paths:
 
     def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """Return the feature files of all trained views."""
-        views = self.config.encoded_views_of(dataset)
+        views = self.config.evaluated_views_of(dataset, pretraining)
         return [self.features(dataset, run, pretraining, view) for view in views]
 
     def evaluation(self, dataset: str, run: str, pretraining: str) -> str:
@@ -286,6 +290,7 @@ class Project:
         has_gpu: tells whether the jobs of this run get GPUs, which is unknown until the planning begins.
         is_forced: likewise tells what the command line repeats.
         contents: gives the names by content of a data set's videos.
+        checksum: gives the SHA-256 of a file, which it reads only once.
     """
 
     def __init__(self, config: Config, look: bool = True) -> None:
@@ -297,7 +302,7 @@ class Project:
         self.has_gpu: Callable[[], bool] = lambda: False
         self.is_forced: IsForced = lambda rules, files: False
         self.contents = cache(lambda dataset: Contents(config.results / config.original_of(dataset)))
-        self._checksum = cache(sha256_of)
+        self.checksum = cache(sha256_of)
 
     def insists_on_gpu(self, dataset: str) -> bool:
         """Return whether a GPU that cannot be used stops a data set's jobs, for the CPU would take months.
@@ -337,7 +342,7 @@ class Project:
         if "videos" in depends and job.dataset in self.config.datasets:
             job = replace(job, rows=form_named(self.config.datasets[job.dataset].form).rows)
         if given := self._given_encoders(job):
-            return replace(job, depends={**depends, GIVEN_ENCODERS: sorted(map(self._checksum, given))})
+            return replace(job, depends={**depends, GIVEN_ENCODERS: sorted(map(self.checksum, given))})
         return job
 
     def _given_encoders(self, job: Job) -> list[Path]:

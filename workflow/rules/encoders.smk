@@ -27,6 +27,36 @@ rule initialise:
         " && {params.record}"
 
 
+rule import_checkpoint:
+    input:
+        encoder=input_of(imports.import_checkpoint, "encoder"),  # the file under checkpoints
+        manifest=input_of(imports.import_checkpoint, "manifest"),  # manifest.csv
+        shards=input_of(imports.import_checkpoint, "shards"),  # shards/{view}/*.h5
+        changed=rerun_marker(imports.import_checkpoint),
+    output:
+        PATHS.imported(),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/import/{{pretraining}}_{{view}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/import/{{pretraining}}_{{view}}.tsv"
+    wildcard_constraints:
+        pretraining=values.any_of(values.checkpoints(CONFIG)),
+    threads: bind_wildcards(GPUS.threads_of_features)
+    resources:
+        **growing(mem_mb=3000, runtime=20),
+        gpu=bind_wildcards(GPUS.of_features),
+        disk_mb=DISK_MB,
+    params:
+        options=options_of(imports.import_checkpoint),
+        shards=shards_folder,
+        record=record_of(imports.import_checkpoint),
+    message:
+        "Importing the checkpoint {wildcards.pretraining}/{wildcards.view} for {wildcards.dataset}"
+    shell:
+        "cocon lease --gpus {resources.gpu} -- cocon import {params.options:q} --manifest {input.manifest:q}"
+        " --shards {params.shards:q} --threads {threads} --output {output:q} > {log:q} 2>&1 && {params.record}"
+
+
 rule pretrain_stage1:
     input:
         videos=input_of(encoders.pretrain_stage1, "videos"),  # pretraining.csv

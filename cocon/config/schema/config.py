@@ -31,7 +31,14 @@ from cocon.config.typed import expanded
 from cocon.errors import CoConError
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.forms import CLIPS
-from cocon.registry.pretrainings import CPC, PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
+from cocon.registry.pretrainings import (
+    CPC,
+    PRESETS,
+    PRETRAININGS,
+    RANDOM,
+    WITHOUT_STAGE1,
+    without_checkpoints,
+)
 from cocon.registry.published_models import is_student, view_name
 from cocon.registry.views import MOBILENET, SKELETON, STATISTICS, TAUGHT_VIEWS, view_named
 
@@ -96,7 +103,7 @@ class Ablation(Section):
     # A further method in this default would be trained unasked in every finished ablation.
     pretrainings: tuple[PretrainingName, ...] = Field(
         (RANDOM, *(name for name in PRESETS if name != "cocon_centred")),
-        description="encoders that are compared",
+        description="encoders that are compared: pretrainings, or the dataset's checkpoints",
     )
     seeds: PositiveInt = Field(3, description="number of repetitions, with the seeds seed, seed + 1, ...")
     protocols: tuple[Protocol, ...] = Field(("linear", "retrieval"), description="ways to evaluate them")
@@ -335,6 +342,17 @@ class Config(Section):
         views += self.observed_views_of(dataset, in_training=in_training)
         return [view for view in views if view_named(view).is_encoded]
 
+    def evaluated_views_of(self, dataset: str, pretraining: str) -> list[str]:
+        """Return the encoded views that a row of a table has: all, unless it is a checkpoint."""
+        views = self.encoded_views_of(dataset)
+        files = self.datasets[dataset].checkpoints.get(pretraining, views)
+        return [view for view in views if view in files]
+
+    def has_all_views(self, dataset: str, pretraining: str) -> bool:
+        """Return whether a row has an encoder of every view. Only then can its ensembles be compared."""
+        views = self.encoded_views_of(dataset, in_training=True)
+        return set(views) <= set(self.datasets[dataset].checkpoints.get(pretraining, views))
+
     def published_views_of(self, dataset: str) -> dict[str, str]:
         """Return the source of each pretrained model that a data set's model uses or learns from, by view."""
         section = self.datasets[dataset]
@@ -534,6 +552,26 @@ def _unknown_names(config: Config) -> Iterator[_Fault]:
     for user, key, name in _references(config):
         if name not in config.datasets:
             yield _Fault(f"{key}: no dataset '{name}'", [user])
+    yield from _unknown_pretrainings(config)
+
+
+def _unknown_pretrainings(config: Config) -> Iterator[_Fault]:
+    """Yield the rows of tables that are neither pretrainings nor checkpoints."""
+    lists = {}
+    for name, ablation in config.ablations.items():
+        lists[f"ablations.{name}.pretrainings"] = ablation.pretrainings
+    for name, recipe in config.recipes.items():
+        for key in ("pretrainings", "finetune_pretrainings"):
+            lists[f"recipes.{name}.evaluation.{key}"] = getattr(recipe.evaluation, key)
+    checkpoints = [name for section in config.listed_datasets.values() for name in section.checkpoints]
+    known = dict.fromkeys([*PRETRAININGS, *checkpoints])
+    for key, names in lists.items():
+        if unknown := [name for name in names if name not in known]:
+            text = f"{key}: no pretraining or checkpoint '{unknown[0]}' (there are: {', '.join(known)})"
+            yield _Fault(text, None)
+        if key.startswith("recipes.") and names and not without_checkpoints(names):
+            text = f"{key}: a checkpoint cannot be the main result; add {RANDOM} or a pretraining"
+            yield _Fault(text, None)
 
 
 def _faults_of_bases(config: Config) -> Iterator[_Fault]:
@@ -635,11 +673,13 @@ def _trained(config: Config, *, unnamed: bool) -> Iterator[tuple[str, str, list[
     for key, ablation in config.ablations.items():
         if unnamed or "pretrainings" in ablation.model_fields_set:
             recipe = config.datasets[ablation.dataset].recipe
-            yield from ((recipe, name, [f"ablations.{key}"]) for name in ablation.pretrainings)
+            names = without_checkpoints(ablation.pretrainings)
+            yield from ((recipe, name, [f"ablations.{key}"]) for name in names)
     for recipe, settings in config.recipes.items():
         users = [f"datasets.{name}" for name, dataset in config.datasets.items() if dataset.recipe == recipe]
         for protocol in settings.evaluation.protocols:
-            yield from ((recipe, name, users) for name in settings.evaluation.evaluated_by(protocol))
+            names = without_checkpoints(settings.evaluation.evaluated_by(protocol))
+            yield from ((recipe, name, users) for name in names)
 
 
 def _faults_of_trainings(config: Config) -> Iterator[_Fault]:

@@ -25,6 +25,7 @@ from cocon.config.schema.base import (
     by_kind,
     sections_of_parts,
 )
+from cocon.config.schema.checkpoints import Checkpoint, CheckpointName
 from cocon.config.schema.observed import GreyLevels, ObservedName, ObservedView, PrecomputedName
 from cocon.errors import ConfigError
 from cocon.registry.forms import CLIPS, RECORDINGS
@@ -129,6 +130,11 @@ class _Dataset(Section):
     encoders: Place | None = Field(
         None, description="the folder pretrain of another project, whose encoders replace the pretraining"
     )
+    checkpoints: dict[CheckpointName, dict[ViewName, Checkpoint]] = Field(
+        {},
+        description="weights of other code bases, by a name that `pretrainings` can list and then by view: "
+        "{dpc_k400: {rgb: dpc.pth.tar}}",
+    )
     start_from: Place | None = Field(
         None, description="a folder of encoders, <view>.safetensors, from which stage 2 continues"
     )
@@ -167,6 +173,12 @@ class _Dataset(Section):
             raise ValueError("pretrained models need videos, and this dataset has only tracks or sensors")
         if self.precomputed or any(view.is_video for view in self.observed.values()):
             raise ValueError(VIDEOS_COME_FIRST)
+        return self
+
+    @model_validator(mode="after")
+    def _checkpoints_fit(self) -> Self:
+        if self.checkpoints and (self.form != CLIPS or self.is_multi_label):
+            raise ValueError("`checkpoints` are compared on clips that have one label each")
         return self
 
     @property

@@ -15,7 +15,7 @@ from cocon.config.schema.base import (
     name_in,
 )
 from cocon.config.schema.protocols import OwnProtocol, WithProtocols, sections_of
-from cocon.registry.pretrainings import PRESETS, PRETRAININGS, main_of
+from cocon.registry.pretrainings import PRESETS, PRETRAININGS, main_of, without_checkpoints
 from cocon.registry.protocols import FRAMES, PROTOCOLS, STEP, STEPS
 from cocon.registry.views import VIEWS
 
@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     PretrainingName = str
     BuiltIn = WithProtocols
 else:
-    PretrainingName = name_in(PRETRAININGS.keys)
+    # Any other name must be that of a checkpoint, which only the whole configuration can tell.
+    PretrainingName = name_in(PRETRAININGS.keys) | Name
     BuiltIn = create_model(
         "BuiltIn",
         __base__=WithProtocols,
@@ -84,7 +85,8 @@ class Evaluation(BuiltIn):
     """Which encoders are evaluated, how, and with what weights the views are fused."""
 
     pretrainings: tuple[PretrainingName, ...] = Field(
-        ("random", "stage1", "cocon"), description="encoders that are evaluated"
+        ("random", "stage1", "cocon"),
+        description="encoders that are evaluated: pretrainings, or a dataset's checkpoints",
     )
     protocols: tuple[str, ...] = Field(
         ("linear", "retrieval", "finetune"),
@@ -184,7 +186,7 @@ class Evaluation(BuiltIn):
     def delivered(self) -> str:
         """The pretraining in the saved model. It is like :attr:`chosen`, but always an evaluated one."""
         presets = [name for name in self.pretrainings if name in PRESETS]
-        return main_of(presets or sorted(self.pretrainings))  # stage1 rather than random
+        return main_of(presets or sorted(without_checkpoints(self.pretrainings)))  # stage1 rather than random
 
     def weights_of(self, views: Collection[str]) -> dict[str, float]:
         """Return the weights in the late fusion of those of ``views`` that are pictures."""

@@ -17,7 +17,7 @@ from functools import cache
 from cocon.config.keys_read import Document, running_settings
 from cocon.config.schema import Config, Finetune
 from cocon.files import fingerprint
-from cocon.registry.pretrainings import RANDOM, STAGE1
+from cocon.registry.pretrainings import RANDOM, STAGE1, without_checkpoints
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 from cocon.registry.rules import RULES, rule_of_pretraining
 from cocon.registry.views import SECOND_VIDEO, view_named
@@ -40,7 +40,7 @@ class Goal:
     Attributes:
         verb: the first word of the target, such as ``eval``.
         dataset: its data set; for an export, the one whose encoders are exported.
-        pretrainings: the encoders that it needs.
+        pretrainings: the encoders that it needs, without checkpoints.
         protocols: how it evaluates them.
     """
 
@@ -77,7 +77,7 @@ def _goal_of(config: Config, target: str) -> Goal | None:
     verb, _, name = target.partition("_")
     if verb == "ablation" and name in config.ablations:
         ablation = config.ablations[name]
-        return Goal(verb, ablation.dataset, ablation.pretrainings, ablation.protocols)
+        return Goal(verb, ablation.dataset, without_checkpoints(ablation.pretrainings), ablation.protocols)
     if name not in config.datasets:
         return None
     evaluation = config.recipe_of(name).evaluation
@@ -87,7 +87,7 @@ def _goal_of(config: Config, target: str) -> Goal | None:
             for protocol in evaluation.protocols
             for pretraining in evaluation.evaluated_by(protocol)
         ]
-        return Goal(verb, name, tuple(evaluated), tuple(evaluation.protocols))
+        return Goal(verb, name, without_checkpoints(evaluated), tuple(evaluation.protocols))
     if verb == "export":
         return Goal(verb, config.trained_on(name), (evaluation.chosen,))
     if verb == "model" and evaluation.saves_finetuned:

@@ -16,12 +16,13 @@ from cocon.config.schema.config import SWEPT_LABELS, SWEPT_VIEWS
 from cocon.config.sweeps import grid, variant_label, variant_name
 from cocon.datasets.manifest import TEST
 from cocon.errors import ConfigError
-from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1
+from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1, without_checkpoints
 from cocon.registry.views import ENSEMBLE
 from cocon.text.brace_paths import expanded, one_of, packed
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
+from cocon.workflow.stages.checkpoints import check_checkpoints
 from cocon.workflow.stages.encoders import with_training_views
 from cocon.workflow.stages.evaluated import (
     Cell,
@@ -195,11 +196,12 @@ def seed_in_words(project: Project, run: str) -> str:
 def _cells(project: Project, ablation: str, variant: str) -> list[Cell]:
     """Return every metric that an ablation has of its data set, or of one variant."""
     section = project.config.ablations[ablation]
+    sweeps_frozen_views = any(key.startswith(_KEYS_OF_FROZEN_VIEWS) for key in section.sweep)
     cells = []
     for (run, split), pretrainings in _runs(project, ablation, variant).items():
         for pretraining, protocol in product(pretrainings, section.protocols):
-            views = ablation_rows(project.config, variant)
-            if any(key.startswith(_KEYS_OF_FROZEN_VIEWS) for key in section.sweep):
+            views = ablation_rows(project.config, variant, pretraining)
+            if sweeps_frozen_views and project.config.has_all_views(variant, pretraining):
                 frozen = frozen_views(project.config, variant, pretraining, protocol)
                 views += [*frozen, ENSEMBLE] if frozen else []
             cells += [Cell(run, pretraining, view, protocol, split) for view in views]
@@ -221,7 +223,11 @@ def _compared_files(project: Project, dataset: str, cells: Sequence[Cell]) -> _F
     encoders = dict.fromkeys((cell.run, cell.pretraining, cell.split) for cell in cells)
     files["neighbours"] = [paths.neighbours(dataset, *encoder) for encoder in encoders]
     if len({cell.view for cell in cells}) > 1 and _has_enough_classes(project, dataset, cells):
-        files["relations"] = [paths.relations(dataset, *encoder) for encoder in encoders]
+        files["relations"] = [
+            paths.relations(dataset, run, name, split)
+            for run, name, split in encoders
+            if project.config.has_all_views(dataset, name)
+        ]
     return files
 
 
@@ -281,7 +287,7 @@ def with_curves(config: Config) -> list[str]:
     trained = [
         name
         for name, section in config.ablations.items()
-        if set(section.pretrainings) - {RANDOM} and not section.sweep
+        if set(without_checkpoints(section.pretrainings)) - {RANDOM} and not section.sweep
     ]
     return trained if config.jobs.pretrain_stage2.probes_on_request else []
 
@@ -294,6 +300,7 @@ def target(project: Project, ablation: str) -> list[str]:
         raise ConfigError(
             f"an ablation needs one label per clip, and those of {section.dataset} have several"
         )
+    check_checkpoints(project, section.dataset, section.pretrainings)
     folder = project.paths.dataset(section.dataset)
     kinds = ["json", "csv"]
     if ablation in with_curves(project.config):

@@ -5,7 +5,7 @@ explains records and the ignored inputs of a training.
 """
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -19,12 +19,13 @@ from cocon.config.keys_read import (
     running_settings,
 )
 from cocon.errors import CoConError
-from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1, start_of
+from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1, start_of, without_checkpoints
 from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
 from cocon.workflow.jobs import IsForced, Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.batches import pretraining_of
+from cocon.workflow.stages.checkpoints import check_checkpoints
 from cocon.workflow.stages.distillation import teach
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
@@ -192,14 +193,16 @@ def with_training_views(project: Project, dataset: str, encoders: Iterable[tuple
     return files
 
 
-def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:
-    """Check that the encoders of some pretrainings can be made for a data set.
+def check_training(project: Project, dataset: str, rows: Collection[str]) -> None:
+    """Check that the encoders of some pretrainings and checkpoints can be made for a data set.
 
     Targets call this, because Snakemake hides the error of an ordinary rule whose output exists.
 
     Raises:
         CoConError: too many files are missing, or a batch cannot be divided among the processes.
     """
+    check_checkpoints(project, dataset, rows)
+    pretrainings = without_checkpoints(rows)
     if set(pretrainings) == {RANDOM}:
         return
     if project.paths.given_encoders(dataset):

@@ -11,7 +11,7 @@ from cocon.config.schema import Config
 from cocon.datasets.registry import is_part
 from cocon.errors import ConfigError
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
-from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
+from cocon.registry.pretrainings import PRETRAININGS, RANDOM, STAGE1, start_of, without_checkpoints
 from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS
 from cocon.registry.views import (
     ENSEMBLE,
@@ -62,7 +62,9 @@ def frozen_views(config: Config, dataset: str, pretraining: str, protocol: str =
     Random encoders are the baseline of the trained ones and stay alone, unless the recipe trains none.
     """
     evaluation = config.recipe_of(dataset).evaluation
-    with_frozen_views = [name for name in evaluation.pretrainings if name != RANDOM] or [RANDOM]
+    with_frozen_views = [name for name in evaluation.pretrainings if name != RANDOM]
+    if not without_checkpoints(with_frozen_views):
+        with_frozen_views.append(RANDOM)
     reads_features = PROTOCOLS[evaluation.kind(protocol)].reads != FRAMES
     return config.frozen_views_of(dataset) if reads_features and pretraining in with_frozen_views else []
 
@@ -93,6 +95,8 @@ def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) 
 
     A model of a single view has the row of an ensemble too, since its classifier is not that view's probe.
     """
+    if not config.has_all_views(dataset, pretraining):
+        return config.evaluated_views_of(dataset, pretraining)
     ensembles: dict[tuple[str, ...], str] = {}
     for name in (ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED):
         ensembles.setdefault(tuple(joined_views(config, dataset, pretraining, name, protocol)), name)
@@ -117,13 +121,15 @@ def _has_untrained_ensemble(config: Config, dataset: str, protocol: str) -> bool
     return bool(frozen) and is_trained_here
 
 
-def ablation_rows(config: Config, dataset: str) -> list[str]:
+def ablation_rows(config: Config, dataset: str, pretraining: str) -> list[str]:
     """Return the rows of an ablation: the trained views and their ensemble.
 
     Frozen views would hide the differences between the pretrainings. All variants of a sweep name their
     ensemble alike.
     """
-    views = config.encoded_views_of(dataset)
+    views = config.evaluated_views_of(dataset, pretraining)
+    if not config.has_all_views(dataset, pretraining):
+        return views
     ensemble = ENSEMBLE_TRAINED if config.frozen_views_of(config.original_of(dataset)) else ENSEMBLE
     return [*views, *([ensemble] if len(views) > 1 else [])]
 
@@ -181,8 +187,11 @@ def features_read(paths: Paths, dataset: str, splits: Sequence[str]) -> list[str
 
 
 def with_starts(paths: Paths, dataset: str, encoders: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
-    """Add to (run, pretraining) pairs of a data set's encoders those that are made to start stage 2."""
-    needed = dict.fromkeys(encoders)
+    """Add to (run, pretraining) pairs of a data set's encoders those that are made to start stage 2.
+
+    Checkpoints are left out, since no training makes them.
+    """
+    needed = dict.fromkeys((run, name) for run, name in encoders if name in PRETRAININGS)
     if paths.config.datasets[dataset].start_from:
         return list(needed)
     for run, pretraining in list(needed):

@@ -332,10 +332,14 @@ def ensemble(
 
 def _frames(project: Project, dataset: str, run: str, pretraining: str, view: str, split: str) -> Inputs:
     """Return the inputs of a job that runs an encoder, which may come from another data set."""
+    if pretraining in project.config.datasets[dataset].checkpoints:
+        encoder = project.paths.imported(dataset, pretraining, view)
+    else:
+        encoder = project.paths.encoder(project.config.trained_on(dataset), run, pretraining, view)
     return {
         "manifest": project.manifest(dataset, split),
         "shards": project.paths.shards_read(dataset, [view]),
-        "encoder": project.paths.encoder(project.config.trained_on(dataset), run, pretraining, view),
+        "encoder": encoder,
     }
 
 

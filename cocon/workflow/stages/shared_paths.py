@@ -14,7 +14,15 @@ from cocon.registry.protocols import FRAMES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Paths, Project
-from cocon.workflow.stages import ablations, encoders, evaluation, extraction, form_jobs, observed
+from cocon.workflow.stages import (
+    ablations,
+    checkpoints,
+    encoders,
+    evaluation,
+    extraction,
+    form_jobs,
+    observed,
+)
 
 #: entries of a job's settings that only name data sets; its inputs say which files these stand for
 _DATASET_NAMES = {"encoders of", "shards of"}
@@ -47,6 +55,10 @@ class SharedPaths(Paths):
     def encoder(self, dataset: str, run: str, pretraining: str, view: str) -> str:
         """Return the owner's encoder."""
         return super().encoder(self._encoder_owner(dataset, run, pretraining, view), run, pretraining, view)
+
+    def imported(self, dataset: str = "{dataset}", name: str = "{pretraining}", view: str = "{view}") -> str:
+        """Return the owner's encoder of a checkpoint."""
+        return super().imported(self.owner(dataset, checkpoints.import_checkpoint, name, view), name, view)
 
     def log(self, dataset: str, run: str, pretraining: str, view: str) -> str:
         """Return the log of the owner's training."""

@@ -22,6 +22,11 @@ def published_views(config: Config) -> list[str]:
     return sorted({view for name in config.datasets for view in config.published_views_of(name)})
 
 
+def checkpoints(config: Config) -> list[str]:
+    """Return the names of the checkpoints of all data sets."""
+    return sorted({name for section in config.datasets.values() for name in section.checkpoints})
+
+
 def derived_views() -> list[str]:
     """Return the views that are computed from stored frames."""
     return [name for name, view in REGISTRY.items() if view.source in VIEWS]
