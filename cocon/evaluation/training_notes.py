@@ -45,10 +45,13 @@ def notes_of_training(log: Path, name: str) -> list[str]:
 
 
 def notes_of_checkpoints(encoders: Sequence[Path]) -> list[str]:
-    """Return what a table says of its rows from ``checkpoints``, given the files of ``cocon import``."""
-    names = dict.fromkeys(path.parent.name for path in encoders)
-    notes = [f"{name} was trained elsewhere, and may have seen the test videos." for name in names]
-    return list(dict.fromkeys([*notes, *filter(None, (_metadata(path).get("note") for path in encoders))]))
+    """Return a note on each row from ``checkpoints``, given the files that ``cocon import`` wrote."""
+    notes: dict[str, list[str]] = {}
+    for path in encoders:
+        name = path.parent.name
+        notes.setdefault(name, [f"{name} was trained elsewhere, and may have seen the test videos."])
+        notes[name].append(str(_metadata(path).get("note", "")))
+    return [" ".join(dict.fromkeys(sentences)).strip() for sentences in notes.values()]
 
 
 def _initial_weights(checkpoint: Path) -> str:

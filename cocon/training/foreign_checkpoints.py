@@ -133,7 +133,7 @@ def _unpickled(path: Path) -> Any:
     except pickle.UnpicklingError as error:
         raise CheckpointError(
             f"{path} is not a checkpoint of tensors and plain data, and no code of a file is run",
-            "if it holds a whole model, let its authors' code save model.state_dict()",
+            "check its download; if it holds a whole model, let its authors' code save model.state_dict()",
         ) from error
 
 

@@ -64,7 +64,7 @@ class ImportJob:
 
 
 def import_checkpoint(job: ImportJob, output: Path, device: torch.device) -> None:
-    """Write the encoder file, with the ``notes`` that a table must show beside its figures.
+    """Write the encoder file, with the ``note`` that a table must show beside its figures.
 
     Raises:
         CheckpointError: see :func:`~cocon.training.foreign_checkpoints.load_foreign`.
@@ -79,7 +79,7 @@ def import_checkpoint(job: ImportJob, output: Path, device: torch.device) -> Non
     conventions = encoder.conventions
     clip = conventions.fitted(job.settings.clip)
     notes = [
-        f"{job.name}, {job.view}: the {foreign.network.settings.title} of {foreign.source}, which reads "
+        f"For {job.view} it has the {foreign.network.settings.title} of {foreign.source}, which reads "
         f"{conventions.frames_per_block} frames of {conventions.size} px."
     ]
     if foreign.had_classifier:
@@ -91,7 +91,7 @@ def import_checkpoint(job: ImportJob, output: Path, device: torch.device) -> Non
         ids = _videos_for_statistics(job, shards)
         update_bn(_batches(shards, ids, clip, job.seed), encoder.to(device), device)
         notes.append(
-            "Its file has no statistics of batch norm; they were estimated without labels, on "
+            "The file has no statistics of batch norm; they were estimated without labels, on "
             f"{counted(len(ids), 'training video')} of split {job.split}."
         )
     extra = {"note": " ".join(notes), "sha256": sha256_of(checkpoint.file), "seed": job.seed}

@@ -21,7 +21,10 @@ from cocon.workflow.project import Project
 
 log = logging.getLogger(__name__)
 
-_HINT = "`encoders` takes a copy of the folder results/<name>/pretrain of another project"
+_HINT = (
+    "`encoders` takes a copy of the folder results/<name>/pretrain of another project, and `checkpoints` the "
+    "weights of other code bases"
+)
 _START_HINT = "`start_from` takes a model, or a folder results/<name>/pretrain/<pretraining>"
 #: The keys of ``network`` that say how it was trained, and not how it is built.
 _OF_TRAINING = {"dropout", "weights"}
@@ -61,7 +64,7 @@ def check_start(project: Project, dataset: str) -> None:
     for view in views:
         path = folder / f"{view}.safetensors"
         metadata = read_metadata(path, _START_HINT)
-        if [metadata.get(key) for key in ("kind", "view")] != ["encoder", view]:
+        if [metadata.get(key) for key in ("kind", "view")] != ["encoder", view] or "foreign" in metadata:
             raise CheckpointError(
                 f"{path} is not an encoder of {view} that can be trained further", _START_HINT
             )
