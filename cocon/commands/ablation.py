@@ -24,7 +24,6 @@ from cocon.evaluation.ablation import (
     warnings_of_groups,
     write_ablation,
 )
-from cocon.evaluation.gate import WITHIN_TRAINING
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
 from cocon.evaluation.training_notes import notes_of_training
 from cocon.files.checked import parse_object
@@ -106,8 +105,6 @@ def run(args: argparse.Namespace) -> None:
         ]
         ablation = gather_sweep(variants, sizes, groups, seen, gate)
     warnings = [*warnings_of_groups(ablation.cells), *_warnings(_files(args.logs), args.output.parent)]
-    if args.within_training:
-        warnings.insert(0, WITHIN_TRAINING)
     ablation = replace(ablation, warnings=warnings, settings=args.settings, versions=provenance())
     write_ablation(ablation, args.output, args.csv)
     say(format_ablation(ablation))

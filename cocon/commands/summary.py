@@ -25,7 +25,7 @@ from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.by_class import ByClass, judge_classes
 from cocon.evaluation.convergence import notes_on_convergence
-from cocon.evaluation.gate import WITHIN_TRAINING, ScoreFile
+from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.multi_label import LabelScores, MultiLabelResult, write_label_predictions
 from cocon.evaluation.paper import Setting, whole_table
@@ -132,8 +132,6 @@ def run(args: argparse.Namespace) -> None:
     notes += notes_on_convergence({result.task: path for path, result in stored.items()})
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
-    if args.within_training:
-        notes.append(WITHIN_TRAINING)
     if args.validation:
         notes.append(ON_VALIDATION)
     notes += notes_on_copies(videos)

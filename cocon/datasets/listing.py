@@ -31,7 +31,8 @@ class Listing:
         second_videos: by the name of their view, the file that belongs to each video's file.
         namings: how the files of each observed view are named.
         unfilmed: by the name of a second camera, the ids of the ranges that its file does not reach.
-        set_aside: the ids of the files that :mod:`wait for the test <cocon.datasets.known.set_aside>`.
+        set_aside: the ids that :mod:`wait for the test <cocon.datasets.known.set_aside>`.
+        no_accuracy: a sentence on why no time can be held out from the training, if that is so.
     """
 
     videos: list[Video]
@@ -42,6 +43,7 @@ class Listing:
     namings: Mapping[str, Naming] = field(default_factory=dict)
     unfilmed: Mapping[str, set[str]] = field(default_factory=dict)
     set_aside: frozenset[str] = frozenset()
+    no_accuracy: str = ""
 
     @property
     def rows(self) -> Sequence[Video]:
@@ -87,11 +89,6 @@ class Listing:
     def has_report(self, settings: Dataset) -> bool:
         """Return whether there is anything to evaluate or to report."""
         return has_report(settings, self.videos)
-
-    @property
-    def tests_within_training(self) -> bool:
-        """Whether its figures are of footage that is trained on, for lack of any other."""
-        return False
 
     def check_labels(self, settings: Dataset) -> None:
         """Raise a ``CoConError`` unless the labels allow an evaluation."""

@@ -26,7 +26,7 @@ from cocon.evaluation.accuracy_table import (
     what_is_tested,
     wrapped,
 )
-from cocon.evaluation.gate import Gate, column_of_training
+from cocon.evaluation.gate import Gate
 from cocon.evaluation.intervals import Hits, Sample, accuracy_interval, too_few_groups
 from cocon.evaluation.linear import FrameSize
 from cocon.evaluation.metrics import Result, deviation
@@ -314,11 +314,10 @@ def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
             columns.remove(optional)
     # A table that is passed on alone can still be traced to its JSON file.
     origin = {"version": ablation.versions.get("cocon", ""), "settings": fingerprint(ablation.settings)}
-    within = column_of_training(ablation.warnings)
-    flat = [_flat(cell) | origin | within for cell in ablation.cells]
+    flat = [_flat(cell) | origin for cell in ablation.cells]
     compared = [f"{name}_{key}" for name in (FIRST_VARIANT, *REFERENCES) for key in _FLAT]
     used = [column for column in compared if any(column in row for row in flat)]
-    write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *used, *origin, "groups", *within])
+    write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *used, *origin, "groups"])
     write_json(output, asdict(ablation) | {"settings_fingerprint": origin["settings"]})
 
 

@@ -23,8 +23,6 @@ from cocon.text.words import counted, listed
 
 #: The arrays of a file of scores that have a row for each test clip.
 _BY_CLIP = ("ids", "groups", "labels", "probabilities", "neighbours", "similarity")
-#: Stands beside figures from which nothing can be left out, since nothing would remain.
-WITHIN_TRAINING = "These figures are a check within the training data, and no accuracy on new recordings."
 
 
 class ScoreFile(NamedTuple):
@@ -149,11 +147,6 @@ class Gate:
             f"Left out of all figures: {counted(len(clips), 'test clip')} that the training has seen, "
             f"if only as a copy or in a shared file: {printable(listed(clips, 3))}."
         )
-
-
-def column_of_training(notes: Collection[str]) -> dict[str, int]:
-    """Return the cell by which each row of a CSV file repeats :data:`WITHIN_TRAINING`, if that is noted."""
-    return {"within_training": 1} if WITHIN_TRAINING in notes else {}
 
 
 def row_numbers(ids: Collection[str], manifest: Sequence[Video]) -> str:

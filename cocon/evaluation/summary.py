@@ -23,7 +23,7 @@ from cocon.evaluation.audit import Duplicates, without_advice
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_warnings
 from cocon.evaluation.comparison import Comparison
-from cocon.evaluation.gate import Gate, ScoreFile, column_of_training
+from cocon.evaluation.gate import Gate, ScoreFile
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.intervals import Sample, accuracy_interval
 from cocon.evaluation.metrics import OPTIONAL, Result, Task, deviation, mean_class_accuracy, ranks_of
@@ -342,8 +342,7 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
         ]
         write_csv(csv, labels, list(labels[0]))
     else:
-        within = column_of_training(summary.notes)
-        write_csv(csv, [row | within for row in flat], [*_IDENTITY, *_FIGURES, *ranks, *optional, *within])
+        write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
     for key in _IF_ANY:
         if value := getattr(summary, key):
             document[key] = value

@@ -57,10 +57,20 @@ def _counts_seen_clips(result: StoredResult) -> bool:
     return False
 
 
+def _counts_seen_time(result: StoredResult) -> bool:
+    """Return whether timelines were measured by folds, or on time that had been pretrained on."""
+    if result.name == "events/events.json":
+        with suppress(OSError, ValueError):
+            stored = read_object(result.path)
+            return stored.get("held_out") != "test" or bool(stored.get("shared_recordings"))
+    return False
+
+
 def _counts_what_was_seen(result: StoredResult) -> bool:
     return _has_seen_splits(result) or _counts_copies(result) or _counts_seen_clips(result)
 
 
 CORRECTIONS = (
     Correction("0.20.0", "its figures counted test videos that the training has seen", _counts_what_was_seen),
+    Correction("0.20.0", "its figures counted time that the encoders have seen", _counts_seen_time),
 )

@@ -10,6 +10,7 @@ _OF_RETIRED_METHODS = {"self_labelled", "temporal_network"}
 def upgraded_evaluation(stored: Mapping[str, Any]) -> dict[str, Any]:
     """Return the document of ``events.json`` in today's form."""
     document = dict(stored)
+    document.pop("events_first", None)  # up to 0.19.0, the test time could favour events
     for name in ("delivered", "fast"):
         if isinstance(classifier := stored.get(name), dict):
             document[name] = {

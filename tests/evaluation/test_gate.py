@@ -10,11 +10,10 @@ import pytest
 
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.errors import ConfigError
-from cocon.evaluation.gate import WITHIN_TRAINING, Gate, row_numbers
+from cocon.evaluation.gate import Gate, row_numbers
 from cocon.evaluation.metrics import Task, Tradeoff
 from cocon.evaluation.scores import ClassScores, NeighbourScores, Scores, write_result
 from tests.evaluation.conftest import run
-from tests.tables import read_csv
 
 VIDEOS = [
     Video(f"{n:02}", f"{n}.mp4", "ab"[n % 3 > 0], f"g{n // 2}", dict.fromkeys("12", "test"))
@@ -90,18 +89,6 @@ def test_tables_are_those_of_the_other_clips(
         cell["left_out"] -= 5
     assert [gated[part] for part in parts] == [expected[part] for part in parts]
     assert "left_out" in (tmp_path / "all/table.csv").read_text()
-
-
-@pytest.mark.parametrize("command", ["summary", "ablation"])
-def test_a_check_within_the_training_data_is_named_in_every_output(
-    command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    files = write_scores(tmp_path, VIDEOS)
-    assert WITHIN_TRAINING not in json.dumps(table(command, files))
-    assert "within_training" not in read_csv(tmp_path / "table.csv")[0]
-    assert WITHIN_TRAINING in json.dumps(table(command, files, "--within-training"))
-    assert "check within the training data" in capsys.readouterr().out
-    assert {row["within_training"] for row in read_csv(tmp_path / "table.csv")} == {"1"}
 
 
 def test_an_ablation_averages_seen_splits_only_by_the_papers_convention(tmp_path: Path) -> None:

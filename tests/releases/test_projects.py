@@ -107,6 +107,8 @@ def test_every_archive_is_tested() -> None:
 #: The rules that fit a classifier of clips again, and those that only follow from any other.
 CLASSIFIER = "ensemble audit"
 FOLLOWING = {"summary", "page", "model", "encoder", "features", "instants", "evaluate_features"}
+#: The rules that set time aside for a test, where timelines were measured on time that was pretrained on.
+HELD_OUT = "index_events index_for_pretraining pretrain_stage2 events"
 CLIPS = "clips/ --published-models none"
 PATTERNS = f"{CLIPS} --subjects other"
 RECORDINGS = "rec/ --table events.csv --recipe recordings"
@@ -127,21 +129,21 @@ PROJECTS = [
     ("0.5.0", CLIPS, CLASSIFIER),
     ("0.5.0", "rec/ --table events.csv --published-models dinov2", f"extract {CLASSIFIER}"),  # int8
     ("0.6.0", "flat/ --table labels.csv --published-models none", "audit"),
-    ("0.6.0", "rec/ --table events.csv --published-models none", CLASSIFIER),
+    ("0.6.0", "rec/ --table events.csv --published-models none", f"{HELD_OUT} {CLASSIFIER}"),
     ("0.7.0", CLIPS, CLASSIFIER),
-    ("0.7.0", RECORDINGS, "summary"),  # it was tested on time that was pretrained on
+    ("0.7.0", RECORDINGS, f"{HELD_OUT} segmentation"),
     ("0.8.0", CLIPS, CLASSIFIER),
-    ("0.8.0", RECORDINGS, "summary"),  # it was tested on time that was pretrained on
+    ("0.8.0", RECORDINGS, f"{HELD_OUT} segmentation"),
     ("0.9.0", CLIPS, CLASSIFIER),
-    ("0.9.0", RECORDINGS, ""),
-    ("0.9.0", TRACKS, ""),
+    ("0.9.0", RECORDINGS, f"{HELD_OUT} segmentation"),
+    ("0.9.0", TRACKS, f"extract_signals {HELD_OUT} segmentation"),
     ("0.10.0", CLIPS, CLASSIFIER),
-    ("0.10.0", RECORDINGS, ""),
-    ("0.10.0", TRACKS, ""),
+    ("0.10.0", RECORDINGS, f"{HELD_OUT} segmentation"),
+    ("0.10.0", TRACKS, f"extract_signals {HELD_OUT} segmentation"),
     ("0.10.0", MOTIFS, ""),
     ("0.12.0", CLIPS, CLASSIFIER),
-    ("0.12.0", RECORDINGS, ""),
-    ("0.12.0", TRACKS, ""),
+    ("0.12.0", RECORDINGS, f"{HELD_OUT} segmentation"),
+    ("0.12.0", TRACKS, f"extract_signals {HELD_OUT} segmentation"),
     ("0.12.0", MOTIFS, ""),
     ("0.12.0", PAIRED_CLIPS, f"extract_signals pretrain_stage2 {CLASSIFIER}"),  # its sensor was stretched
     ("0.13.0", CLIPS, CLASSIFIER),
@@ -152,8 +154,8 @@ PROJECTS = [
     ("0.18.0", PATTERNS, ""),
     ("0.18.0", "several/ --table several_labels.csv --configfile several_short.yaml", ""),
     ("0.19.0", CLIPS, ""),
-    ("0.19.0", RECORDINGS, ""),
-    ("0.19.0", TRACKS, ""),
+    ("0.19.0", RECORDINGS, f"{HELD_OUT} segmentation"),
+    ("0.19.0", TRACKS, f"extract_signals {HELD_OUT} segmentation"),
     ("0.19.0", MOTIFS, ""),
     ("0.19.0", PAIRED_CLIPS, ""),
     ("0.19.0", "tagged/ --table tags.csv", ""),
@@ -175,7 +177,8 @@ def test_an_upgrade_plans_only_what_a_fault_has_touched(
     finished = project(release)
     planned = finished.plan(*command.split())
     steps = {rule for rule in planned if not rule.startswith(("eval_", "model_"))}
-    assert steps - FOLLOWING == set(rules.split()) - FOLLOWING
+    following = FOLLOWING | ({"index"} if HELD_OUT in rules else set())  # ranges get the roles of their time
+    assert steps - following == set(rules.split()) - following
     assert bool(steps) == bool(rules)
     shutil.rmtree(finished.folder / ".snakemake")
     make_all_files_new(finished.folder)

@@ -8,6 +8,7 @@ import csv
 import json
 import shutil
 from dataclasses import dataclass
+from itertools import product
 from pathlib import Path
 
 import cv2
@@ -16,6 +17,7 @@ import pytest
 import yaml
 
 from cocon.renderer.clip import write_video
+from cocon.shards.ranges import range_of
 from tests.commands.test_run import cocon_run
 
 RESULTS = Path("results/data")
@@ -47,7 +49,11 @@ class Project:
     """A folder ``data`` of one kind, with planted copies, links and shared files."""
 
     def __init__(self, kind: str, seed: int) -> None:
-        self.kind = kind
+        self.is_untrimmed = "recording" in kind
+        self.kind = "recordings" if self.is_untrimmed else kind
+        #: what the table of recordings has, if it has no whole ones for the test
+        self.variant = kind
+        kind = self.kind
         self.random = np.random.default_rng(seed)
         self.suffix = ".csv" if kind in ("sensors", "recordings") else ".mp4"
         self.clips: dict[str, Clip] = {}
@@ -59,8 +65,8 @@ class Project:
         originals = list(self.clips.values())
         for person in self.tested:
             self._plant([clip for clip in originals if clip.person == person])
-        #: the state of the files of each pretraining, and the contents that it has read
-        self.pretrained: dict[str, tuple[object, set[str]]] = {}
+        #: the state of the files of each pretraining, and the ids that it has read
+        self.pretrained: dict[str, tuple[object, list[str]]] = {}
 
     def _plant(self, clips: list[Clip]) -> None:
         """Let the clips of a person who will be tested turn up elsewhere. One of them stays alone."""
@@ -144,8 +150,8 @@ class Project:
                 row["split"] = role
             if self.kind == "several labels" and clip.label == "down":
                 row["label"] = "down;moving"
-            if self.kind == "recordings":
-                rows += [row | {"start": str(start), "end": str(start + 4)} for start in (2, 12, 22)]
+            if self.is_untrimmed:
+                rows += self._events(clip, row, tested)
             else:
                 rows.append(row)
         with Path("labels.csv").open("w", newline="") as file:
@@ -153,18 +159,30 @@ class Project:
             writer.writeheader()
             writer.writerows(rows)
 
+    def _events(self, clip: Clip, row: dict[str, str], tested: str) -> list[dict[str, str]]:
+        """Return the rows of a recording. Without a split, ``tested`` is the person who is not annotated."""
+        rows = [row | {"start": str(start), "end": str(start + 4)} for start in (2, 12, 24)]
+        if self.variant == "test rows in a recording":
+            rows[0]["split"] = rows[1]["split"] = "train"
+        elif self.variant != "recordings":
+            rows = [{key: cell for key, cell in row.items() if key != "split"} for row in rows]
+            if self.variant == "one recording":
+                return rows if clip.person == self.tested[0] else []
+            return [] if clip.person == tested else rows
+        return rows
+
     def contents_of(self, ids: list[str]) -> set[str]:
         return {content for name in ids for content in self.clips[name.partition("@")[0]].contents}
 
-    def seen_by_encoders(self, split: str) -> set[str]:
-        """Return what the encoders of a split have read when they were last written."""
+    def read_by_encoders(self, split: str) -> list[str]:
+        """Return the ids that the encoders of a split have read when they were last written."""
         folder = RESULTS / ("" if split == "1" else f"split{split}") / "pretrain"
         state = {log: log.stat().st_mtime_ns for log in folder.rglob("*log.jsonl")}
         assert state
         if split not in self.pretrained or self.pretrained[split][0] != state:
             table = f"pretraining_split{split}.csv" if self.kind == "two splits" else "pretraining.csv"
             ids = [row["id"] for row in rows_of(RESULTS / table) if row[f"split_{split}"] == "train"]
-            self.pretrained[split] = state, self.contents_of(ids)
+            self.pretrained[split] = state, ids
         return self.pretrained[split][1]
 
     def check_clips(self) -> None:
@@ -173,7 +191,7 @@ class Project:
         summary = json.loads((RESULTS / "summary.json").read_text())
         for split in ("1", "2") if self.kind == "two splits" else ("1",):
             trained = [row["id"] for row in manifest if row[f"split_{split}"] == "train"]
-            seen = self.contents_of(trained) | self.seen_by_encoders(split)
+            seen = self.contents_of(trained) | self.contents_of(self.read_by_encoders(split))
             counted = [row["id"] for row in predictions if row["split"] == split]
             assert not self.contents_of(counted) & seen
             # A clip is left out only for a label that was learned, and is then counted beside the figure.
@@ -190,12 +208,21 @@ class Project:
 
     def check_recordings(self) -> None:
         events = rows_of(RESULTS / "events.csv")
-        tested = [row["recording"] for row in events if row["split"] == "test"]
-        trained = [row["recording"] for row in events if row["split"] == "train"]
-        assert tested
-        assert not self.contents_of(tested) & (self.contents_of(trained) | self.seen_by_encoders("1"))
-        figures = json.loads((RESULTS / "events/events.json").read_text())["delivered"]["figures"]
-        assert figures["seconds"] == pytest.approx(30 * len(set(tested)), abs=1)
+        evaluation = json.loads((RESULTS / "events/events.json").read_text())
+        counted = [(each["recording"], *span) for each in evaluation["timelines"] for span in each["known"]]
+        seen = list(map(range_of, self.read_by_encoders("1")))
+        seen += [
+            (row["recording"], float(row["start"]), float(row["end"]))
+            for row in events
+            if row["split"] == "train"
+        ]
+        assert counted
+        for (name, start, end), (other, first, last) in product(counted, seen):
+            assert not (self.contents_of([name]) & self.contents_of([other]) and start < last and first < end)
+        seconds = sum(end - start for _, start, end in counted)
+        assert evaluation["delivered"]["figures"]["seconds"] == pytest.approx(seconds, abs=1)
+        if self.variant == "recordings":
+            assert seconds == pytest.approx(30 * len(evaluation["timelines"]), abs=1)
 
 
 def rows_of(path: Path) -> list[dict[str, str]]:
@@ -203,7 +230,16 @@ def rows_of(path: Path) -> list[dict[str, str]]:
         return list(csv.DictReader(file))
 
 
-KINDS = ("sensors", "table", "folders", "paired", "two splits", "several labels", "recordings")
+KINDS: tuple[str, ...] = (
+    "sensors",
+    "table",
+    "folders",
+    "paired",
+    "two splits",
+    "several labels",
+    "recordings",
+)
+KINDS += ("recordings without a split", "one recording", "test rows in a recording")
 CASES = [
     pytest.param(kind, seed, marks=() if (kind, seed) == ("sensors", 0) else pytest.mark.thorough)
     for seed in range(2)
@@ -220,7 +256,7 @@ def test_no_figure_counts_a_clip_that_was_seen(
     first, second = project.tested
     for tested in (None if kind == "folders" else first, second):
         project.run(tested)
-        if kind == "recordings":
+        if project.is_untrimmed:
             project.check_recordings()
         else:
             project.check_clips()

@@ -4,8 +4,8 @@ Encoders that had seen a test clip would have to be pretrained again, in every r
 files are new, and the ledger keeps it, so that no later label changes what the encoders learn from.
 """
 
-from collections import Counter
-from collections.abc import Collection, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
@@ -15,32 +15,24 @@ from cocon.datasets.known.files import KnownFile, KnownFiles, whole_id
 from cocon.datasets.known.ledger import knows_its_files, read_known_files, read_ledger
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.datasets.own.folder_table import TEST_ONE_IN
-from cocon.datasets.own.unlabelled import FEWEST_TESTED, takes_any_table
+from cocon.datasets.own.unlabelled import FEWEST_TESTED, uses_unlabelled
 from cocon.datasets.splits import sorted_by_hash
+from cocon.shards.ranges import range_of
 from cocon.video import Footage
 
 
 def set_aside_of(settings: Dataset, rows: Sequence[Video]) -> frozenset[str]:
-    """Return the ids of the clips or recordings that wait for the test. One that is learned from has left.
-
-    Args:
-        settings: the data set.
-        rows: all its clips; or all rows of its recordings, and one for each recording that has none.
-    """
-    if not knows_its_files(settings) or not takes_any_table(settings) or settings.is_multi_label:
+    """Return the ids of those among all clips that wait for the test. One that is learned from has left."""
+    if not knows_its_files(settings) or not uses_unlabelled(settings) or settings.is_multi_label:
         return frozenset()
     known = read_known_files(settings)
     awaits_test = _awaits_test(settings, rows)
     if not (awaits_test or known.set_aside):
         return frozenset()
     former = _recognised(settings, known, rows)
-    set_aside = set(known.set_aside)
-    # The regions of a file share its note, so only a note whose own id is gone tells of a move.
-    waiting = set_aside | {
-        name for name, file in former.items() if file.id in set_aside and file.id not in former
-    }
+    waiting = _followed(known, former)
     new = {whole_id(row) for row in rows} - former.keys()
-    tested = {row.id for row in rows if _has_role(row, TEST) and not settings.untrimmed}
+    tested = {row.id for row in rows if _has_role(row, TEST)}
     if any(former[name].use.role == TRAIN for name in tested - waiting if name in former):
         # The encoders have seen a test clip and are pretrained again, so all is chosen anew.
         waiting = set()
@@ -49,6 +41,28 @@ def set_aside_of(settings: Dataset, rows: Sequence[Video]) -> frozenset[str]:
         waiting |= _chosen(settings, rows, new, waiting, awaits_test=awaits_test)
     learned = {whole_id(row) for row in rows if _has_role(row, TRAIN)}
     return frozenset(waiting.intersection(map(whole_id, rows)) - learned)
+
+
+def last_choice(settings: FolderDataset, rows: Sequence[Video]) -> tuple[set[str], set[str]]:
+    """Return today's ids of the files and ranges that the last run has set aside, and those of new files."""
+    known = read_known_files(settings)
+    former = _recognised(settings, known, rows)
+    names = set(map(whole_id, rows))
+    return {name for name in _followed(known, former) if range_of(name)[0] in names}, names - former.keys()
+
+
+def _followed(known: KnownFiles, former: Mapping[str, KnownFile]) -> set[str]:
+    """Return the ids that the last run has set aside, and the new ids of those whose files have moved."""
+    # The regions of a file share its note, so only a note whose own id is gone tells of a move.
+    moved = defaultdict(list)
+    for name, file in former.items():
+        if file.id not in former:
+            moved[file.id].append(name)
+    ids = set(known.set_aside)
+    for name in known.set_aside:
+        whole, *_ = range_of(name)
+        ids.update(new_name + name.removeprefix(whole) for new_name in moved[whole])
+    return ids
 
 
 def read_set_aside(results: Path) -> frozenset[str]:
@@ -66,8 +80,6 @@ def _awaits_test(settings: FolderDataset, rows: Sequence[Video]) -> bool:
     if settings.folds or settings.evaluate_on != TEST:
         return False
     labelled = sum(bool(row.label) for row in rows)
-    if settings.untrimmed:  # any event gives folds
-        return not labelled
     tested = sum(_has_role(row, TEST) for row in rows)
     return labelled < len(rows) and (not tested or (tested < FEWEST_TESTED and 2 * labelled < len(rows)))
 

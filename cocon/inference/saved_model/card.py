@@ -31,12 +31,11 @@ from cocon.registry.views import (
 )
 from cocon.text.terminal import escaped_markdown as _text
 from cocon.text.words import counted
-from cocon.timelines.evaluation.result import Evaluation
+from cocon.timelines.evaluation.result import Evaluation, Unmeasured
 from cocon.timelines.evaluation.summary import (
     caveat,
     class_tables,
     held_out_in_words,
-    no_accuracy,
     overview,
 )
 from cocon.timelines.motifs.result import NO_ACCURACY, Motifs
@@ -49,7 +48,7 @@ def model_card(
     weights: Mapping[str, float],
     summary: Summary | None,
     fast: Sequence[str] = (),
-    timelines: Evaluation | None = None,
+    timelines: Evaluation | Unmeasured | None = None,
     motifs: Motifs | None = None,
     onnx_fault: str = "",
     training_views: Sequence[str] = (),
@@ -210,7 +209,7 @@ def _motifs(motifs: Motifs) -> str:
     return "\n\n".join([*paragraphs, *map(_text, motifs.warnings)]) + "\n"
 
 
-def _timelines(evaluation: Evaluation) -> str:
+def _timelines(evaluation: Evaluation | Unmeasured) -> str:
     """Return the section of a model of recordings; the rest of the card is about whole clips and search."""
     classifiers = {"Timelines use": evaluation.delivered, "With `--fast` they use": evaluation.fast}
     views = [
@@ -219,7 +218,10 @@ def _timelines(evaluation: Evaluation) -> str:
         for name, classifier in classifiers.items()
         if classifier
     ]
-    about = f"{no_accuracy(evaluation)} {held_out_in_words(evaluation)}. {caveat(evaluation)}".strip()
+    if isinstance(evaluation, Unmeasured):  # its sentence may name recordings, which a model does not reveal
+        about = "There is no accuracy, since no annotated time could be held out from the training."
+        return f"## Timelines\n\n{about}\n\n{' '.join(views)}\n\n"
+    about = f"{held_out_in_words(evaluation)}. {caveat(evaluation)}".strip()
     return (
         f"## Timelines of held-out time\n\n{about}\n\n"
         + "".join(

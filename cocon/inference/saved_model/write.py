@@ -59,8 +59,7 @@ from cocon.registry.views import ENSEMBLE, SECOND_VIDEO, by_origin
 from cocon.shards.borders import cuts_by_camera
 from cocon.shards.ranges import range_of
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
-from cocon.timelines.evaluation.result import Evaluation, read_evaluation
-from cocon.timelines.evaluation.summary import is_within_training
+from cocon.timelines.evaluation.result import Evaluation, Unmeasured, read_evaluation
 from cocon.timelines.motifs.result import Motifs, read_motifs
 from cocon.timelines.prediction.subject import subject_of
 from cocon.timelines.recordings.events import read_events
@@ -231,7 +230,7 @@ def write_model(
             pseudo_labelled_videos=len(in_all(tables, examples.unlabelled)),
             accuracy=accuracy,
             finetuned=tuned,
-            timelines=_figures_of(timelines) if timelines else {},
+            timelines=_figures_of(timelines),
             subject=subject_of(ingredients.stored, ingredients.clip) if step_result else None,
             observed={name: settings.config_of(name) for name in settings.observed},
             table=settings.table,
@@ -284,7 +283,7 @@ def _examples(
     ingredients: Ingredients,
     split: str | None,
     settings: ModelSettings,
-    timelines: Evaluation | Motifs | None,
+    timelines: Evaluation | Unmeasured | Motifs | None,
 ) -> Examples:
     """Return the videos that the classifier of clips and the similarity are fitted on."""
     videos = [video for video in read_manifest(manifest) if ingredients.has(video.id)]
@@ -299,10 +298,9 @@ def _examples(
     return examples
 
 
-def _figures_of(timelines: Evaluation) -> dict[str, Any]:
-    """Return the metrics of a model's timelines, and whether its training has seen their recordings."""
-    figures = timelines.delivered.figures.model_dump(mode="json")
-    return figures | {"within_training": is_within_training(timelines)}
+def _figures_of(timelines: Evaluation | Unmeasured | None) -> dict[str, Any]:
+    """Return the metrics of a model's timelines, if there are any."""
+    return timelines.delivered.figures.model_dump(mode="json") if isinstance(timelines, Evaluation) else {}
 
 
 def _learned(

@@ -28,7 +28,7 @@ from cocon.timelines.classifier.fit import PROBE, fit
 from cocon.timelines.classifier.intervals import covered, merged, within
 from cocon.timelines.features.components import StepFeatures, recordings_in
 from cocon.timelines.features.tracks import Track
-from cocon.timelines.recordings.events import Event
+from cocon.timelines.recordings.events import NONE, Event
 from cocon.video import Span
 
 #: The usual length of an excerpt, s.
@@ -81,6 +81,16 @@ class _Window(NamedTuple):
     steps: slice
 
 
+def _lies_in(window: _Window, ranges: Iterable[tuple[str, float, float]]) -> bool:
+    """Return whether a window is within one of some ranges (recording, start, end)."""
+    return any(
+        name == window.recording
+        and start - _ROUNDING <= window.span.start
+        and window.span.end <= end + _ROUNDING
+        for name, start, end in ranges
+    )
+
+
 class ExcerptChooser:
     """Cuts recordings into W windows, and chooses among them for any state of the annotation.
 
@@ -88,7 +98,7 @@ class ExcerptChooser:
         features: of all recordings, by view.
         groups: the group of each recording from which excerpts may come.
         seconds: the usual length of an excerpt.
-        set_aside: the recordings that the encoders have not seen, so that they can be tested.
+        set_aside: the recordings and ranges that the encoders have not seen, so that they can be tested.
     """
 
     def __init__(
@@ -99,6 +109,7 @@ class ExcerptChooser:
         set_aside: Collection[str] = (),
     ) -> None:
         self._groups = groups
+        self._set_aside = set_aside
         self._seen_groups = {group for recording, group in groups.items() if recording not in set_aside}
         self._projections = {view: stored.projection for view, stored in features.items()}
         self._step = next(iter(features.values())).step
@@ -183,7 +194,8 @@ class ExcerptChooser:
         """Return which windows are reserved for the test, and those that it still needs in random order.
 
         A quarter of the groups is reserved, the same in every round, and first those that are set aside.
-        With too few groups that have no training labels, it is a quarter of the chunks of the recordings.
+        With too few groups that have no training labels, it is the ranges that are set aside, or else a
+        quarter of the chunks of the recordings.
         """
         training = [event for event in events if event.split == TRAIN]
         testing = [event for event in events if event.split == TEST]
@@ -192,6 +204,15 @@ class ExcerptChooser:
         groups_W = np.array([self._groups[window.recording] for window in self._windows])
         chunks_W = np.array([f"{window.recording}@{window.span.start // CHUNK}" for window in self._windows])
         is_complete = sum(event.end - event.start for event in testing) >= _TEST_SECONDS
+        order_W = np.random.RandomState(0).permutation(len(self._windows))
+        ranges = [range_of(name) for name in self._set_aside if range_of(name)[0] != name]
+        aside_W = self._touched(ranges) | [window.recording in self._set_aside for window in self._windows]
+        marked_W = self._touched(event[:3] for event in training if event.label != NONE)
+        if not testing and (marked_W & aside_W).any():  # the run tests on these events
+            return aside_W, []
+        inside_W = np.array([_lies_in(window, ranges) for window in self._windows])
+        if inside_W.any():
+            return aside_W, [] if is_complete else order_W[(inside_W & fresh_W)[order_W]].tolist()
         for units_W in (groups_W, chunks_W):
             tested = set(units_W[tested_W])
             untrained = sorted_by_hash(set(units_W) - set(units_W[trained_W]), "test")
@@ -203,7 +224,6 @@ class ExcerptChooser:
             if reserved:
                 break
         reserved_W = np.isin(units_W, reserved)
-        order_W = np.random.RandomState(0).permutation(len(self._windows))
         drawn = [] if is_complete else order_W[(reserved_W & fresh_W)[order_W]].tolist()
         return reserved_W, drawn
 

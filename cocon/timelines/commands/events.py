@@ -10,7 +10,8 @@ from cocon.files import output_folder
 from cocon.registry.protocols import STEP
 from cocon.text.terminal import say
 from cocon.timelines.evaluation.agreement import agreement_of
-from cocon.timelines.evaluation.protocol import train, write_trained
+from cocon.timelines.evaluation.protocol import train, train_unmeasured, write_trained
+from cocon.timelines.evaluation.result import Evaluation, Unmeasured
 from cocon.timelines.evaluation.summary import format_evaluation
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.motifs.result import MOTIFS, former_motifs
@@ -25,7 +26,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--table", type=Path, required=True, help="the annotated time, from `cocon index --events`")
     add("--instants", nargs="+", required=True, metavar="VIEW=FILE", help="files of `cocon instants`")
     add("--framing", default="centre", help="clip.framing of the encoders, for the cost of views")
-    add("--events-first", action="store_true", help="the stored time is a sample that favours events")
+    add("--no-accuracy", metavar="TEXT", help="measure nothing, and say why: the encoders have seen all time")
     add(
         "--frame-rate",
         type=float,
@@ -49,13 +50,18 @@ def run(args: argparse.Namespace) -> None:
     frames: dict[str, float] | float | None = frame
     if listed:  # each recording has a frame rate of its own
         frames = {row.recording: frame or STEP for row in rows} | frames_of(listed)
-    evaluation, classifiers = train(
-        rows, features, args.framing, args.events_first, frames, max(1, args.threads)
-    )
-    evaluation = evaluation.model_copy(update={"seen_views": tuple(args.seen_views)})
-    motifs = former_motifs(args.table.parent / MOTIFS)
-    if motifs and motifs.are_source_of(rows):
-        evaluation = evaluation.model_copy(update={"from_motifs": True})
+    threads = max(1, args.threads)
+    evaluation: Evaluation | Unmeasured
+    if args.no_accuracy:
+        evaluation, classifiers = train_unmeasured(
+            rows, features, args.framing, frames, threads, args.no_accuracy
+        )
+    else:
+        evaluation, classifiers = train(rows, features, args.framing, frames, threads)
+        motifs = former_motifs(args.table.parent / MOTIFS)
+        from_motifs = bool(motifs and motifs.are_source_of(rows))
+        doubts = {"seen_views": tuple(args.seen_views), "from_motifs": from_motifs}
+        evaluation = evaluation.model_copy(update=doubts)
     if section:
         agreement = agreement_of(section, frame or evaluation.time_step)
         evaluation = evaluation.model_copy(update={"agreement": agreement})

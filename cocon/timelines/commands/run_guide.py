@@ -101,7 +101,7 @@ class RecordingsGuide(Guide):
         else:
             say(f"{section.table}: {listing.summary}")
         if listing.has_events:
-            say(textwrap.indent(_by_class(listing.events), "  "))
+            say(textwrap.indent(_by_class(listing.table_events), "  "))
             if listing.second_opinions:
                 say(_agreement(section, listing))
             say(_time_step(self.config, self.name, section, listing))

@@ -7,7 +7,7 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
-from cocon.datasets.manifest import TEST
+from cocon.datasets.manifest import TEST, TRAIN
 from cocon.errors import DatasetError
 from cocon.registry.protocols import STEP
 from cocon.registry.views import SPARSE_SILHOUETTE
@@ -47,7 +47,7 @@ class HeldOut(NamedTuple):
         """Divide the rows by their split; raises DatasetError if there is no event to learn from."""
         classes = classes_in(rows)
         test_rows = [row for row in rows if row.split == TEST]
-        training_rows = [row for row in rows if row.split != TEST]
+        training_rows = [row for row in rows if row.split == TRAIN]
         has_test = bool(classes_in(test_rows))
         if not classes_in(training_rows):
             raise DatasetError("the training rows have no event", "mark some, or give them the split 'train'")

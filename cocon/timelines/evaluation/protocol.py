@@ -33,7 +33,9 @@ from cocon.timelines.evaluation.prediction import (
 from cocon.timelines.evaluation.result import (
     Classifier,
     CurvePoint,
+    Delivered,
     Evaluation,
+    Unmeasured,
     ViewSet,
     baseline_of,
     measure,
@@ -53,7 +55,6 @@ def train(
     rows: Sequence[Event],
     features: Mapping[str, StepFeatures],
     framing: str,
-    events_first: bool = False,
     frame: FrameSeconds | None = None,
     threads: int = 1,
 ) -> tuple[Evaluation, dict[str, StepClassifier]]:
@@ -66,7 +67,6 @@ def train(
         rows: all annotated time.
         features: by view.
         framing: of the clip; what crops follow is extracted as well.
-        events_first: whether only a part of the recordings is stored, and chunks with events were preferred.
         frame: s from one frame of the videos to the next; by default the time step.
         threads: classifiers that are fitted at once; no result depends on it.
 
@@ -103,7 +103,6 @@ def train(
         excerpts=tested.has_excerpts,
         unknown_gaps=tested.has_unknown_gaps,
         shared_recordings=held_out.shared_recordings,
-        events_first=events_first,
         time_step=training.step,
         delivered=default,
         fast=fast[1] if fast else None,
@@ -122,6 +121,33 @@ def train(
     if fast:
         classifiers[FAST_EVENTS] = fast[0]
     return evaluation, classifiers
+
+
+def train_unmeasured(
+    rows: Sequence[Event],
+    features: Mapping[str, StepFeatures],
+    framing: str,
+    frame: FrameSeconds | None,
+    threads: int,
+    no_accuracy: str,
+) -> tuple[Unmeasured, dict[str, StepClassifier]]:
+    """Fit the classifiers of :func:`train`, and give the sentence ``no_accuracy`` in the place of figures."""
+    full = _Candidate(rows, features, frame)
+    costs = _view_sets(list(features), framing)
+    probed = [tuple(features), *cheap_views(costs, tuple(features))]
+    tasks: list[Callable[[], Any]] = [partial(full.learn, FULL)]
+    tasks += [partial(full.probe, views) for views in probed]
+    with _one_blas_thread():
+        model, *probes = results_of(tasks, threads)
+        _, fast = _choose_fast(full, costs, dict(zip(probed, probes, strict=True)))
+    result = Unmeasured(
+        no_accuracy=no_accuracy,
+        classes=full.held_out.training.classes,
+        delivered=Delivered(views=tuple(features), cost=costs[tuple(features)]),
+        fast=Delivered(views=fast[1].views, cost=fast[1].cost) if fast else None,
+        time_step=full.held_out.training.step,
+    )
+    return result, {EVENTS: model} | ({FAST_EVENTS: fast[0]} if fast else {})
 
 
 class _Candidate:
@@ -229,7 +255,9 @@ def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
     return costs | {tuple(views): cost_of(paid, framing)}
 
 
-def write_trained(folder: Path, evaluation: Evaluation, classifiers: Mapping[str, StepClassifier]) -> None:
+def write_trained(
+    folder: Path, evaluation: Evaluation | Unmeasured, classifiers: Mapping[str, StepClassifier]
+) -> None:
     """Write the result of :func:`train`.
 
     Args:

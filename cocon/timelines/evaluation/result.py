@@ -61,11 +61,16 @@ class ViewSet(Record):
     score: float
 
 
-class Classifier(Record):
-    """A classifier of the model, and its figures on held-out time."""
+class Delivered(Record):
+    """A classifier of the model: its views, and their seconds of a core per second of video."""
 
     views: tuple[str, ...]
     cost: float
+
+
+class Classifier(Delivered):
+    """A classifier of the model, and its figures on held-out time."""
+
     figures: Figures
 
 
@@ -122,8 +127,7 @@ class Evaluation(Record):
 
     ``held_out`` is ``test`` for the table's test rows, else what the folds of a cross-validation consist of.
     ``background`` has the figures of a timeline in which nothing ever happens. With ``excerpts``, only
-    short parts of the recordings are annotated. ``shared_recordings`` have both training and test rows. With
-    ``events_first`` only a part of the recordings is stored, in which chunks with events were preferred.
+    short parts of the recordings are annotated. ``shared_recordings`` have both training and test rows.
     ``seen_views`` are training views that the encoders have seen of held-out groups.
     With ``from_motifs``, the table is mostly the project's own timelines of motifs.
     ``time_step`` is in seconds. With ``unknown_gaps``, most events border on unknown time.
@@ -141,7 +145,6 @@ class Evaluation(Record):
     timelines: tuple[Timeline, ...]
     mistakes: tuple[Mistake, ...]
     shared_recordings: int = 0
-    events_first: bool = False
     from_motifs: bool = False
     seen_views: tuple[str, ...] = ()
     baseline: Baseline | None = None
@@ -153,11 +156,23 @@ class Evaluation(Record):
     sources: tuple[Source, ...] = ()
 
 
-def read_evaluation(path: Path) -> Evaluation:
+class Unmeasured(Record):
+    """The whole of ``events.json`` if no time could be held out; ``no_accuracy`` says why."""
+
+    no_accuracy: str
+    classes: tuple[str, ...]
+    delivered: Delivered
+    fast: Delivered | None
+    time_step: float
+    agreement: Agreement | None = None
+
+
+def read_evaluation(path: Path) -> Evaluation | Unmeasured:
     """Read ``events.json``; raises DatasetError if it is missing or damaged."""
     hint = "delete its folder, and run `cocon run` in the project"
     with reading(path, "evaluation of events", DatasetError, missing="run `cocon run` first", damaged=hint):
-        return Evaluation.model_validate(upgraded_evaluation(read_object(path)))
+        document = upgraded_evaluation(read_object(path))
+        return (Unmeasured if "no_accuracy" in document else Evaluation).model_validate(document)
 
 
 def measure(data: Annotated, prediction: Prediction, frame: FrameSeconds) -> Figures:

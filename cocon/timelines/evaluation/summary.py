@@ -11,24 +11,9 @@ from cocon.text.words import counted, listed
 from cocon.timelines.classifier.peaks import NEAR_SECONDS
 from cocon.timelines.evaluation.matching import NEAR_FRAMES, OVERLAPS
 from cocon.timelines.evaluation.metrics import Figures
-from cocon.timelines.evaluation.result import Agreement, Evaluation, Source
+from cocon.timelines.evaluation.result import Agreement, Evaluation, Source, Unmeasured
 
 _SECOND = "second observer"
-
-
-def is_within_training(evaluation: Evaluation) -> bool:
-    """Return whether the metrics are of recordings that the training has seen, if only without labels."""
-    return evaluation.held_out != "test" or bool(evaluation.shared_recordings)
-
-
-def no_accuracy(evaluation: Evaluation) -> str:
-    """Return what stands in the place of a headline if the metrics are of no new recordings; else ""."""
-    if not is_within_training(evaluation):
-        return ""
-    return (
-        "The accuracy on new recordings has not been measured: the figures below are a check within the "
-        "training data. To measure it, give all rows of some recordings the split 'test'."
-    )
 
 
 def held_out_in_words(evaluation: Evaluation) -> str:
@@ -40,15 +25,13 @@ def held_out_in_words(evaluation: Evaluation) -> str:
         kind = "excerpts" if evaluation.held_out == "test" else "training excerpts"
         recordings = f"{kind} of {recordings}"
     if evaluation.held_out == "test":
-        within = ", within the training data" if is_within_training(evaluation) else ""
-        return f"{amount} of {recordings} that the table keeps for the test{within}"
+        return f"{amount} of {recordings}, kept for the test"
     folds = (
         "stretches with gaps between them"
         if evaluation.held_out == "stretches"
         else f"whole {evaluation.held_out}"
     )
-    method = f"cross-validated on {evaluation.folds} folds of {folds}"
-    return f"{amount} of {recordings}, {method}, within the training data"
+    return f"{amount} of {recordings}, cross-validated on {evaluation.folds} folds of {folds}"
 
 
 def caveat(evaluation: Evaluation) -> str:
@@ -69,7 +52,7 @@ def caveat(evaluation: Evaluation) -> str:
         )
     elif evaluation.held_out != "test" and not has_only_pretrained:
         fast = ", and the views of --fast were chosen on these folds" if evaluation.fast else ""
-        reasons.append(f"The encoders were pretrained on these recordings without their labels{fast}.")
+        reasons.append(f"The encoders may have been pretrained on these recordings{fast}.")
     if evaluation.from_motifs:
         reasons.append(
             "These metrics do not measure accuracy: the table's events are the model's own motifs, so they "
@@ -82,8 +65,8 @@ def caveat(evaluation: Evaluation) -> str:
         )
     if shared := evaluation.shared_recordings:
         reasons.append(
-            f"Test rows share {counted(shared, 'recording')} with training rows, so they were pretrained on "
-            "and show known scenes. New recordings may score lower."
+            f"Test rows share {counted(shared, 'recording')} with training rows, so they show known "
+            "scenes. New recordings may score lower."
         )
     # Excerpts cut events off even where their background is marked.
     has_background = evaluation.background.frame_accuracy > 0
@@ -91,11 +74,6 @@ def caveat(evaluation: Evaluation) -> str:
         reasons.append(
             "Most events border on unknown time. What is found there is not scored, so events may come out "
             "too long unnoticed: annotate some background."
-        )
-    if evaluation.events_first:
-        reasons.append(
-            "Only a part of the recordings is stored (max_hours), and time with events was preferred: on "
-            "whole recordings the precision will be lower."
         )
     return " ".join(reasons)
 
@@ -266,11 +244,13 @@ def _cell(value: float | None, unit: str = "") -> str:
     return "-" if value is None else f"{value:.2f}{unit}"
 
 
-def format_evaluation(evaluation: Evaluation) -> str:
+def format_evaluation(evaluation: Evaluation | Unmeasured) -> str:
     """Return the evaluation as text for the terminal: the tables, the views, and why classes fail."""
     views = f"Views: {', '.join(evaluation.delivered.views)}"
     if evaluation.fast:
         views += f"; with --fast: {', '.join(evaluation.fast.views)}"
+    if isinstance(evaluation, Unmeasured):
+        return f"{textwrap.fill(evaluation.no_accuracy, 100)}\n{views}"
     for sentence in sources_in_words(evaluation):
         views += "\n" + textwrap.fill(f"  {sentence}", 100, subsequent_indent="    ")
     tables = "\n\n".join(map(aligned, [*class_tables(evaluation.delivered.figures), overview(evaluation)]))
@@ -282,8 +262,6 @@ def format_evaluation(evaluation: Evaluation) -> str:
         for failure in evaluation.failures
     ]
     text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{views}\n{notes}".rstrip()
-    if sentence := no_accuracy(evaluation):
-        text = f"{textwrap.fill(sentence, 100)}\n\n{text}"
     if evaluation.agreement:
         text += f"\n\n{format_agreement(evaluation.agreement, evaluation.delivered.figures)}"
     return "\n".join([text, "", "Why some classes are not found well:", *failures]) if failures else text

@@ -130,6 +130,7 @@ def _read_results(results: Path) -> Recordings:
     stretches = read_manifest(results / "pretraining.csv")
     chunks = read_manifest(results / "manifest.csv") if (results / "manifest.csv").exists() else []
     events = read_events(results / "events.csv") if (results / "events.csv").exists() else []
+    events = [event._replace(split=event.split or TEST) for event in events]  # a table has no third role
     paths = {range_of(video.id)[0]: video.path for video in (*stretches, *chunks)}
     groups = {recording: recording for recording in paths}
     groups |= {event.recording: event.group for event in events}

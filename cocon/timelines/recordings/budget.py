@@ -3,6 +3,8 @@
 import math
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
+from itertools import takewhile
+from typing import NamedTuple
 
 import numpy as np
 
@@ -11,13 +13,27 @@ from cocon.files import fingerprint
 from cocon.timelines.recordings.recording import Recording, length
 
 
+class Budget(NamedTuple):
+    """The ids of chunks. Each set is a part of the next.
+
+    Attributes:
+        pretrained: a random sample that no label changes.
+        sampled: the largest random sample that is stored. Only there are events as frequent as they are.
+        stored: also the chunks that were preferred for their events.
+    """
+
+    pretrained: set[str]
+    sampled: set[str]
+    stored: set[str]
+
+
 def within_budget(
     recordings: Mapping[str, Recording],
     chunks: Mapping[str, Sequence[Video]],
     budget: float,
     first_ids: Mapping[str, str],
-) -> tuple[set[str], set[str]]:
-    """Return the ids of the chunks that are pretrained on, and of all chunks that are stored.
+) -> Budget:
+    """Choose the chunks that are stored.
 
     One half is a sample that no label changes. The other goes to chunks with events, to each class in turn,
     so that rare ones keep all theirs.
@@ -30,7 +46,7 @@ def within_budget(
     """
     spans = {chunk.id: recordings[name].span_of(chunk) for name in chunks for chunk in chunks[name]}
     if sum(map(length, spans.values())) <= budget:
-        return set(spans), set(spans)
+        return Budget(set(spans), set(spans), set(spans))
     labels: dict[str, set[str]] = defaultdict(set)
     for name, recording in recordings.items():
         ends_P = np.array([spans[chunk.id].end for chunk in chunks[name]])
@@ -57,4 +73,5 @@ def within_budget(
         turns.update(labels[chunk_id])
         ranks[chunk_id] = min((turns[label] for label in labels[chunk_id]), default=math.inf)
     others = sorted(shuffled[len(sample) :], key=ranks.__getitem__)
-    return set(sample), set(filling([*sample, *others], budget))
+    stored = set(filling([*sample, *others], budget))
+    return Budget(set(sample), set(takewhile(stored.__contains__, shuffled)), stored)

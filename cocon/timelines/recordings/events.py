@@ -19,7 +19,7 @@ class Event(NamedTuple):
         start: when it begins, in seconds as a player shows them.
         end: when it ends; equal to ``start`` for a point event.
         label: the class, or :data:`NONE` for background.
-        split: "train" or "test".
+        split: "train" or "test"; empty for time that only the delivered classifier learns from.
         group: recordings of one group are held out together.
     """
 

@@ -3,7 +3,7 @@
 import logging
 import math
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from operator import attrgetter
 from pathlib import Path
@@ -16,7 +16,6 @@ from cocon.datasets.chunks import chunks_of, range_id, stretches_of
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.grouping import families
 from cocon.datasets.known.ledger import read_known_files
-from cocon.datasets.known.set_aside import set_aside_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles
@@ -32,11 +31,13 @@ from cocon.text.words import counted
 from cocon.text.words import listed as in_words
 from cocon.timelines.annotations import NONE
 from cocon.timelines.annotations.observers import SecondOpinion
+from cocon.timelines.recordings import measured
 from cocon.timelines.recordings.background import describe, events_of, watched_parts
 from cocon.timelines.recordings.budget import within_budget
 from cocon.timelines.recordings.events import Event, write_events
 from cocon.timelines.recordings.recording import Recording, length, recordings_of, rows_of, with_joined_groups
-from cocon.timelines.recordings.rows import Rows, read_table
+from cocon.timelines.recordings.rows import read_table
+from cocon.timelines.recordings.set_aside import set_aside_time
 from cocon.video import Span
 from cocon.video.reading import Reading
 
@@ -46,6 +47,7 @@ log = logging.getLogger(__name__)
 _CARELESS = 0.25
 #: A recording without a row of this many seconds has no frame to compare.
 _SHORTEST = 0.1
+_ALL_NEAR_TEST = "There is no accuracy, since the test leaves no time to pretrain on: test whole recordings."
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -56,7 +58,8 @@ class Untrimmed(Listing):
         ranges: the marked ranges that show one class, with their roles.
         chunks: the parts of the recordings that are extracted.
         stretches: the short ranges that are pretrained on, with their roles.
-        events: all annotated time of the chunks.
+        events: all annotated time of the chunks, with its roles for the figures.
+        table_events: the same with the roles of the table, and uncut.
         seconds: the total duration of the recordings, and that of the chunks.
         summary: one line on what the unmarked time was taken for.
         second_opinions: what further observers say; it is not learned from.
@@ -70,6 +73,7 @@ class Untrimmed(Listing):
     chunks: list[Video]
     stretches: list[Video]
     events: list[Event]
+    table_events: list[Event]
     seconds: tuple[float, float]
     summary: str
     second_opinions: Sequence[SecondOpinion] = ()
@@ -109,13 +113,6 @@ class Untrimmed(Listing):
     def has_events(self) -> bool:
         """Whether there is an event to learn from."""
         return any(event.label != NONE and event.split == TRAIN for event in self.events)
-
-    @property
-    def tests_within_training(self) -> bool:
-        """Whether no event is kept for the test, or a recording has both test and training rows."""
-        tested = [event for event in self.events if event.split == TEST]
-        trained = {event.recording for event in self.events if event.split != TEST}
-        return all(event.label == NONE for event in tested) or any(row.recording in trained for row in tested)
 
     def motifs_to_find(self, settings: Dataset) -> int:
         """Return the number of motifs that the recordings get; 0 as soon as there are events."""
@@ -159,48 +156,50 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         videos = [recording.video for recording in recordings.values()]
         observed, partners = observed_files(settings, videos, classes={row.label for row in table.rows})
         recordings = with_joined_groups(settings, recordings)
-        set_aside = set_aside_of(settings, rows_of(recordings.values()))
         known = read_known_files(settings).at(settings.videos, (video.path for video in videos))
     kept_out = _keep_out_of_training(settings, recordings)
     first_ids = {video.id: known[video.path].first_id for video in videos if video.path in known}
     chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
-    budget = 3600 * settings.max_hours
-    pretrained, stored = within_budget(recordings, chunks, budget, first_ids)
-    missing = {
-        name: [recording.span_of(chunk) for chunk in chunks[name] if chunk.id not in stored]
-        for name, recording in recordings.items()
-    }
-    ranges = _marked_ranges(settings, table, recordings, missing)
-    splits = splits_of([*ranges, *table.rows]) or ["1"]
+    budget = within_budget(recordings, chunks, 3600 * settings.max_hours, first_ids)
+    missing = _times_outside(budget.stored, recordings, chunks)
+    ranges = _marked_ranges(recordings, missing)
     parts = watched_parts(settings, recordings)
-    events = [
+    table_events = [
         event
         for name, part in parts.items()
         for event in events_of(recordings[name], part, missing[name], settings.first_split)
     ]
     if table.rows and all(TRAIN not in row.splits.values() for row in table.rows) and table.has_split:
         raise DatasetError(f"{settings.table} has no row to learn from", "give some the split 'train'")
-    roles = {
-        name: {
-            split: UNUSED if recording.is_tested(split) or (name, split) in kept_out else TRAIN
-            for split in splits
-        }
-        for name, recording in recordings.items()
-    }
-    roles |= {name: dict.fromkeys(splits, UNUSED) for name in set_aside}
-    stretches = []
-    for name, recording in recordings.items():
-        for chunk in chunks[name]:
-            if recording.extent and chunk.id in pretrained:
-                for stretch in stretches_of(name, chunk, recording.extent):
-                    stretches.append(replace(stretch, group=name, splits=roles[name]))
-    kept = [(name, chunk) for name in recordings for chunk in chunks[name] if chunk.id in stored]
+    needed = [set(view.files) for view in observed.values()]
+    needed += [
+        {video.id for video in videos if video.path in files} for files in partners.second_videos.values()
+    ]
+    needed.append({range_of(chunk)[0] for chunk in budget.pretrained})
+    with with_own_files(settings):
+        set_aside = set_aside_time(settings, recordings, table_events, needed)
+    events = measured.with_roles(table_events, set_aside, _times_outside(budget.sampled, recordings, chunks))
+    no_accuracy = measured.why_unmeasured(events, table_events, set_aside)
+    if set_aside.tested and not settings.folds:
+        ranges = measured.ranges_with_roles(ranges, set_aside)
+    elif ranges and not table.has_split:
+        ranges = _without_leaks(with_dealt_roles(settings, ranges, table.has_groups))
+    splits = splits_of([*ranges, *table.rows]) or ["1"]
+    sampled = {name: [chunk for chunk in chunks[name] if chunk.id in budget.pretrained] for name in chunks}
+    unseen = measured.unseen_times(set_aside, table_events, table.rows, splits)
+    stretches = _stretches(recordings, sampled, kept_out, unseen)
+    if not any(TRAIN in stretch.splits.values() for stretch in stretches):
+        stretches = _stretches(recordings, sampled, kept_out, {split: {} for split in splits})
+        no_accuracy = _ALL_NEAR_TEST
+    kept = [(name, chunk) for name in recordings for chunk in chunks[name] if chunk.id in budget.stored]
     seconds = (
         sum(length(recording.extent) for recording in recordings.values()),
         sum(length(recordings[name].span_of(chunk)) for name, chunk in kept),
     )
     listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
-    summary = describe(settings, recordings, parts, events, seconds[1])
+    summary = describe(settings, recordings, parts, table_events, seconds[1])
+    if set_aside.tested:
+        summary += f"; kept from the pretraining, for the test: {measured.in_words(set_aside.tested)}"
     if table.without_split:
         summary += (
             f"; {counted(table.without_split, 'row')} with an empty split: taken as 'train', not 'none'"
@@ -221,6 +220,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         chunks=listed,
         stretches=stretches,
         events=events,
+        table_events=table_events,
         seconds=seconds,
         summary=summary,
         second_opinions=table.second_opinions,
@@ -228,7 +228,8 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         reading=reading_of(settings),
         rates={name: view.rate for name, view in settings.observed.items()},
         recordings=list(recordings.values()),
-        set_aside=set_aside,
+        set_aside=set_aside.ids,
+        no_accuracy=no_accuracy,
     )
     trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
     for view in settings.observed:
@@ -238,6 +239,43 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
                 "add its files under the names of their recordings, or leave it out",
             )
     return listing
+
+
+def _times_outside(
+    ids: Collection[str], recordings: Mapping[str, Recording], chunks: Mapping[str, Sequence[Video]]
+) -> dict[str, list[Span]]:
+    """Return the spans of each recording's chunks that have none of these ids."""
+    return {
+        name: [recording.span_of(chunk) for chunk in chunks[name] if chunk.id not in ids]
+        for name, recording in recordings.items()
+    }
+
+
+def _stretches(
+    recordings: Mapping[str, Recording],
+    chunks: Mapping[str, Sequence[Video]],
+    kept_out: Collection[tuple[str, str]],
+    unseen: Mapping[str, measured.Times],
+) -> list[Video]:
+    """Return the stretches of some chunks, with their roles in the pretraining.
+
+    Args:
+        recordings: all recordings by id.
+        chunks: the chunks of each.
+        kept_out: the result of :func:`_keep_out_of_training`.
+        unseen: by split, further time that is not pretrained on.
+    """
+    stretches = []
+    for name, recording in recordings.items():
+        trained = [split for split in unseen if not (recording.is_tested(split) or (name, split) in kept_out)]
+        for chunk in chunks[name]:
+            for stretch in stretches_of(name, chunk, recording.extent) if recording.extent else ():
+                roles = dict.fromkeys(unseen, UNUSED)
+                for split in trained:
+                    if not measured.is_near(recording.span_of(stretch), unseen[split].get(name, ())):
+                        roles[split] = TRAIN
+                stretches.append(replace(stretch, group=name, splits=roles))
+    return stretches
 
 
 def _keep_out_of_training(
@@ -306,12 +344,7 @@ def annotated_time(
     return annotated
 
 
-def _marked_ranges(
-    settings: FolderDataset,
-    table: Rows,
-    recordings: Mapping[str, Recording],
-    missing: Mapping[str, Sequence[Span]],
-) -> list[Video]:
+def _marked_ranges(recordings: Mapping[str, Recording], missing: measured.Times) -> list[Video]:
     """Return the rows that can serve as clips: no points, and none that overlaps another or is missing."""
     ranges: dict[str, Video] = {}
     for name, recording in recordings.items():
@@ -332,10 +365,7 @@ def _marked_ranges(
             if alone and not any(gap.start < end and start < gap.end for gap in missing[name]):
                 video_id = range_id(name, Span(start, end))
                 ranges[video_id] = replace(row, id=video_id)
-    videos = list(ranges.values())
-    if not videos or table.has_split:
-        return videos
-    return _without_leaks(with_dealt_roles(settings, videos, table.has_groups))
+    return list(ranges.values())
 
 
 def _without_leaks(videos: Sequence[Video]) -> list[Video]:

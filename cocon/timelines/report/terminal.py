@@ -4,8 +4,8 @@ from pathlib import Path
 
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVALUATION
-from cocon.timelines.evaluation.result import read_evaluation
-from cocon.timelines.evaluation.summary import figures_table, format_evaluation, is_within_training
+from cocon.timelines.evaluation.result import Unmeasured, read_evaluation
+from cocon.timelines.evaluation.summary import figures_table, format_evaluation
 from cocon.timelines.motifs.result import current_motifs, format_motifs
 
 
@@ -21,12 +21,14 @@ def format_headline(results: Path) -> str:
     if current_motifs(results):
         return ""
     evaluation = read_evaluation(results / "events" / EVALUATION)
+    if isinstance(evaluation, Unmeasured):
+        return "no accuracy yet"
     headings, cells = figures_table({"": evaluation.delivered.figures})
     figures = ", ".join(f"{heading} {cell}" for heading, cell in zip(headings[1:3], cells[1:3], strict=True))
     events = counted(sum(row.events for row in evaluation.delivered.figures.classes), "event")
-    if is_within_training(evaluation):
-        recordings = counted(len(evaluation.timelines), "recording")
-        return (
-            f"not measured on new recordings; within the training data {figures}, on {events} of {recordings}"
-        )
+    recordings = counted(len(evaluation.timelines), "recording")
+    if evaluation.held_out != "test":
+        return f"{figures}, cross-validated on {events} of {recordings}"
+    if evaluation.shared_recordings:
+        return f"{figures}, on {events} in held-out time of {recordings}"
     return f"{figures}, on {events} of {counted(len(evaluation.timelines), 'test recording')}"

@@ -7,7 +7,15 @@ from cocon.registry.report_sections import ReportSection
 from cocon.report.inputs import Inputs, Lead, Missing, Values
 from cocon.timelines.classifier.files import EVALUATION
 from cocon.timelines.evaluation import summary
-from cocon.timelines.evaluation.result import Evaluation, Interval, Timeline, read_evaluation
+from cocon.timelines.evaluation.metrics import Figures
+from cocon.timelines.evaluation.result import (
+    Agreement,
+    Evaluation,
+    Interval,
+    Timeline,
+    Unmeasured,
+    read_evaluation,
+)
 from cocon.video import Span
 
 #: recordings that are drawn, and those of them that are open at first
@@ -36,6 +44,8 @@ def lead(inputs: Inputs) -> Lead | None:
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Return the values of the template, or nothing for a data set without events."""
     evaluation = inputs.lead and inputs.lead.result
+    if isinstance(evaluation, Unmeasured):
+        return {"no_accuracy": evaluation.no_accuracy, **_observers(evaluation.agreement)}
     if not isinstance(evaluation, Evaluation):
         return {}
     films = []
@@ -47,7 +57,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         films.append((mistake, video, pictures))
     return {
         "evaluation": evaluation,
-        "no_accuracy": summary.no_accuracy(evaluation),
+        "no_accuracy": "",
         "held_out": summary.held_out_in_words(evaluation),
         "caveat": summary.caveat(evaluation),
         "overview": summary.overview(evaluation),
@@ -55,13 +65,19 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "baseline": summary.baseline(evaluation),
         "legend": sorted(enumerate(evaluation.classes), key=lambda pair: summary.natural(pair[1])),
         "by_class": summary.class_tables(evaluation.delivered.figures),
-        "observers": evaluation.agreement and summary.agreement_in_words(evaluation.agreement),
-        "agreement": evaluation.agreement
-        and summary.agreement_table(evaluation.agreement, evaluation.delivered.figures),
+        **_observers(evaluation.agreement, evaluation.delivered.figures),
         "strict_f1": summary.strict_f1(evaluation.delivered.figures),
         "drawings": [_drawing(timeline) for timeline in evaluation.timelines[:_DRAWN]],
         "open": _OPEN,
         "films": films,
+    }
+
+
+def _observers(agreement: Agreement | None, model: Figures | None = None) -> Values:
+    """Return the sentence and the table on how well the observers agree, if there are several."""
+    return {
+        "observers": agreement and summary.agreement_in_words(agreement),
+        "agreement": agreement and summary.agreement_table(agreement, model),
     }
 
 

@@ -29,8 +29,6 @@ from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Paths, Project
 from cocon.workflow.stages.evaluated import cells_of, joined_views
 
-#: If less than this share of the recordings is stored, ``max_hours`` has limited them.
-_WHOLE = 0.99
 #: The threads of the job that fits the model and its five folds, if the machine has so many cores.
 THREADS = 3
 
@@ -189,15 +187,16 @@ def events(project: Project, dataset: str) -> Job:
     # Second observers are compared, and points are matched by the frame rate of their own recording.
     reads_table = listed.second_opinions or any(row.start == row.end for row in listed.events)
     files = {view: instants_file(paths, dataset, view) for view in views_of_steps(config, dataset)}
+    unmeasured = {"no accuracy": listed.no_accuracy} if listed.no_accuracy else {}
     return project.job(
         evaluation_file(paths, dataset),
         f"timelines of {dataset}",
         {"table": event_table(paths, dataset), "instants": list(files.values())},
-        {"version": STAGES["events"], "views": sorted(files)},
+        {"version": STAGES["events"], "views": sorted(files), **unmeasured},
         dataset=changed_keys(config.datasets[dataset]) if reads_table else None,
         instants=[f"{view}={file}" for view, file in files.items()],
         seen_views=_seen_training_views(project, dataset),
-        events_first=listed.seconds[1] < _WHOLE * listed.seconds[0],
+        no_accuracy=listed.no_accuracy or None,
         framing=config.recipe_of(dataset).clip.framing,
         frame_rate=round(1 / frame_of(listed), 3),
     )
@@ -214,9 +213,7 @@ def _seen_training_views(project: Project, dataset: str) -> list[str]:
     if not names:
         return []
     listed = listed_recordings(project, dataset)
-    # Without a test split, each group is held out in turn.
-    held_out_rows = [row for row in listed.events if row.split == TEST] or listed.events
-    held_out_groups = {row.group for row in held_out_rows}
+    held_out_groups = {row.group for row in listed.events if row.split == TEST}
     held_out = {row.recording for row in listed.events if row.group in held_out_groups}
     pretrained = listed.pretrained_on(section.pretrained_on(section.first_split))
     return [name for name in names if held_out & pretrained & listed.recordings_with(name)]
@@ -229,6 +226,8 @@ def evaluated(project: Project, dataset: str) -> list[str]:
 
 def own_probes(project: Project, dataset: str) -> list[str]:
     """Return the metrics files of the probes on the time steps of the model's own encoders."""
+    if listed_recordings(project, dataset).no_accuracy:
+        return []
     paths = project.paths
     evaluation = project.config.recipe_of(dataset).evaluation
     return [

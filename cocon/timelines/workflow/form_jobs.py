@@ -22,6 +22,8 @@ def summary(project: Project, dataset: str) -> Job:
     if motif_files(project, dataset):
         return tables.summary_job(project, dataset, [], audit=[], no_accuracy=NO_ACCURACY)
     project.lists.check_labels(dataset)
+    if reason := project.lists.listing(dataset).no_accuracy:
+        return tables.summary_job(project, dataset, [], audit=[], no_accuracy=reason)
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
     if reason := why_no_accuracy(project.config.datasets[dataset], project.lists.videos(dataset)):
         evaluation = project.config.recipe_of(dataset).evaluation
@@ -32,7 +34,10 @@ def summary(project: Project, dataset: str) -> Job:
 def page(project: Project, dataset: str) -> Job:
     """Return the job that writes the report."""
     inputs = {"audit": _audit(project, dataset), "events": _reported(project, dataset)}
-    return tables.page(project, dataset).extended(inputs)
+    job = tables.page(project, dataset).extended(inputs)
+    if events.listed_recordings(project, dataset).no_accuracy:  # so no row names a pretraining
+        return job.extended({}, pretraining=project.config.recipe_of(dataset).evaluation.delivered)
+    return job
 
 
 def model(project: Project, dataset: str) -> Job:

@@ -35,7 +35,7 @@ def frames_of(listed: Untrimmed) -> dict[str, float]:
 
 def needed_step(listed: Untrimmed) -> TimeStep:
     """Return the time step that the table's training rows need."""
-    return time_step_of([event for event in listed.events if event.split == TRAIN], frame_of(listed))
+    return time_step_of([event for event in listed.table_events if event.split == TRAIN], frame_of(listed))
 
 
 def step_of_timelines(config: Config, name: str, listed: Untrimmed) -> float:

@@ -124,7 +124,9 @@ def _held_out(project: Project, dataset: str, split: str) -> list[Video]:
         return [video for video in videos if video.id in ids]
     # The chunks of a training recording have no role, and are not held out.
     trained = {whole_id(video) for video in videos if role_in(video, split) == TRAIN}
-    return [video for video in videos if whole_id(video) not in trained]
+    chunks = {video.id for video in project.lists.listing(dataset).stored}
+    untrained = (video for video in videos if role_in(video, split) != TRAIN)
+    return [video for video in untrained if video.id not in chunks or whole_id(video) not in trained]
 
 
 def _contents_of_signals(

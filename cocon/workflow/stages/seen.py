@@ -28,11 +28,7 @@ def seen_options(project: Project, dataset: str, cells: Sequence[Cell]) -> Docum
     splits = {cell.split for cell in cells}
     if keeps_splits_whole(project, dataset):
         counts = project.lists.seen(dataset) if trainings else {}
-        has_other_form = project.config.datasets[dataset].form != CLIPS
-        return {
-            "seen": {split: counts[split] for split in counts.keys() & splits},
-            "within_training": has_other_form and project.lists.listing(dataset).tests_within_training,
-        }
+        return {"seen": {split: counts[split] for split in counts.keys() & splits}}
     seen = project.lists.seen_clips(dataset, pretrained=bool(trainings))
     # Its own encoders are pretrained again once they have seen a test clip, but not those of another.
     formerly = formerly_trained(project, dataset, trainings) if source != dataset else set()
@@ -48,7 +44,11 @@ def left_out_of_split(project: Project, dataset: str, split: str) -> Document:
 
 
 def check_some_unseen(project: Project, dataset: str, split: str) -> None:
-    """Raise DatasetError if the training has seen every test clip of a split."""
+    """Raise DatasetError if the training has seen every test clip of a split, or all annotated time."""
+    if project.config.datasets[dataset].form != CLIPS and (
+        reason := project.lists.listing(dataset).no_accuracy
+    ):
+        raise DatasetError(f"dataset '{dataset}' has nothing to compare on. {reason}")
     if keeps_splits_whole(project, dataset):
         return
     seen = project.lists.seen_clips(dataset, pretrained=True)[split]

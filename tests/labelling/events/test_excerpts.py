@@ -28,6 +28,20 @@ def rounds() -> tuple[list[Excerpt], list[Excerpt]]:
     return first, chooser.choose([event for excerpt in first for event in truth(excerpt)], 20)
 
 
+def test_the_test_of_one_recording_is_drawn_from_its_range_that_is_set_aside() -> None:
+    chooser = ExcerptChooser(FEATURES, {"a": "a"}, 5, set_aside=["a@57.000-80.000"])
+    excerpts = chooser.choose([], 12)
+    assert {excerpt.split for excerpt in excerpts} == {"train", "test"}
+    for excerpt in excerpts:
+        assert excerpt.span.start >= 57 if excerpt.split == "test" else excerpt.span.end <= 57
+
+
+def test_no_test_is_drawn_beside_annotated_recordings_that_are_set_aside() -> None:
+    events = [row for row in ROWS if row.recording in "ac"]
+    excerpts = ExcerptChooser(FEATURES, GROUPS, set_aside=["a", "b"]).choose(events, 8)
+    assert {(excerpt.split, excerpt.recording in "ab") for excerpt in excerpts} == {("train", False)}
+
+
 @pytest.mark.parametrize("first", [0, 2])
 def test_the_test_is_drawn_from_the_recordings_that_are_set_aside(first: int) -> None:
     set_aside = sorted(GROUPS)[first : first + 2]

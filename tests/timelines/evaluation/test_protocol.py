@@ -15,7 +15,7 @@ from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.classifier.fit import Effort
 from cocon.timelines.evaluation import learning_curve, probe, protocol
 from cocon.timelines.evaluation.held_out import HeldOut
-from cocon.timelines.evaluation.protocol import train
+from cocon.timelines.evaluation.protocol import train, train_unmeasured
 from cocon.timelines.evaluation.result import Evaluation
 from cocon.timelines.evaluation.summary import caveat, format_evaluation, held_out_in_words, overview
 from cocon.timelines.features.components import StepFeatures, recordings_in
@@ -137,9 +137,8 @@ def test_test_rows_beside_training_rows_get_a_gap_and_a_caveat() -> None:
     rows = [row._replace(split="test") if row.recording == "b" and row.start >= 85 else row for row in rows]
     held_out = HeldOut.of(rows, instants)
     assert held_out.training.known_K2[-1, 1] - held_out.training.offsets["b"] == pytest.approx(82.03)
-    said = caveat(train(rows, instants, framing="whole", events_first=True)[0])
+    said = caveat(train(rows, instants, framing="whole")[0])
     assert "Test rows share 1 recording with training rows" in said
-    assert "on whole recordings the precision will be lower" in said
 
 
 def test_without_background_the_baseline_is_the_most_frequent_class() -> None:
@@ -190,21 +189,20 @@ def test_there_is_no_fast_classifier_that_loses_much() -> None:
     assert list(train(*made_up("abc", noise={"rgb": 30, "flow": 0.15}), "whole")[1]) == [EVENTS]
 
 
-@pytest.mark.parametrize(("tested", "shared", "is_new"), [("", 0, False), ("c", 0, True), ("c", 1, False)])
-def test_only_whole_test_recordings_give_an_accuracy_on_new_ones(
-    tested: str, shared: int, is_new: bool
-) -> None:
-    evaluation, _ = train(*made_up("abc", tested=tested), framing="whole")
-    evaluation = evaluation.model_copy(update={"shared_recordings": shared})
-    assert format_evaluation(evaluation).startswith("Timelines: " if is_new else "The accuracy on new rec")
-    assert ("within the training data" in held_out_in_words(evaluation)) != is_new
+def test_without_time_to_hold_out_the_classifiers_are_the_same_and_there_is_no_figure() -> None:
+    rows, instants = made_up("ab")
+    result, classifiers = train_unmeasured(rows, instants, "whole", None, 1, "There is none.")
+    assert format_evaluation(result) == f"There is none.\nViews: {', '.join(instants)}"
+    assert "figures" not in result.model_dump_json()
+    expected = train(rows, instants, "whole")[1][EVENTS].arrays()
+    np.testing.assert_equal(classifiers[EVENTS].arrays(), expected)
 
 
 @pytest.mark.parametrize(
     ("tested", "heading", "note"),
     [
         ("", "of training excerpts of 3 recordings, cross-validated", "they come from selected excerpts"),
-        ("c", "of excerpts of 1 recording that the table keeps for the test", "from test excerpts alone"),
+        ("c", "of excerpts of 1 recording, kept for the test", "from test excerpts alone"),
     ],
 )
 def test_figures_say_which_kind_of_excerpts_they_are_of(tested: str, heading: str, note: str) -> None:

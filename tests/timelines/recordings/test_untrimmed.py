@@ -38,7 +38,7 @@ def listed(*rows: str, columns: str = "", **keys: Any) -> Untrimmed:
 
 
 def events(found: Untrimmed, name: str) -> list[tuple[float, float, str]]:
-    return [event[1:4] for event in found.events if event.recording == name]
+    return [event[1:4] for event in found.table_events if event.recording == name]
 
 
 @pytest.mark.parametrize(
@@ -53,14 +53,6 @@ def events(found: Untrimmed, name: str) -> list[tuple[float, float, str]]:
 )
 def test_no_chunk_is_tiny_or_without_a_picture(extent: Span | None, ids: list[str]) -> None:
     assert [chunk.id for chunk in chunks_of(Video("x", "x.mp4", "", "", {}), extent)] == ids
-
-
-@pytest.mark.parametrize(
-    ("row", "expected"),
-    [("b.mp4,2,4,x,test", False), ("b.mp4,2,4,x,train", True), ("c.mp4,10,12,x,test", True)],
-)
-def test_only_whole_test_recordings_are_outside_the_training(row: str, expected: bool) -> None:
-    assert listed("c.mp4,2,4,x,train", row, columns=",split").tests_within_training == expected
 
 
 def groups_in(found: Untrimmed) -> dict[str, str]:
@@ -85,21 +77,10 @@ def test_a_column_is_train_is_the_split() -> None:
     assert {(event.recording, event.split) for event in found.events} == {("a", "train"), ("b", "test")}
 
 
-def test_a_quarter_of_unannotated_recordings_waits_for_the_test() -> None:
-    Path("rec/long.mp4").touch()
-    keys = {"videos": "rec", "untrimmed": True, "known_files": "results/known_files.json"}
-    found = list_untrimmed(
-        FolderDataset.model_validate({"kind": "folder", "recipe": "r", "shards": 1} | keys)
-    )
-    assert len(found.set_aside) == 1
-    assert found.pretrained_on("1") == SECONDS.keys() - found.set_aside
-    assert not listed("a.mp4,2,4,x", known_files=keys["known_files"]).set_aside
-
-
-def test_no_row_changes_what_is_stored_or_pretrained_on() -> None:
+def test_no_row_changes_what_is_stored() -> None:
     one, other = listed("b.mp4,2,4,x"), listed("a.mp4,40,60,y,anna", "c.mp4,1,2,x,bob", columns=",group")
     assert [chunk.id for chunk in one.chunks] == ["a@0-48", "a@48-end", "b", "c"]
-    assert (one.chunks, one.stretches) == (other.chunks, other.stretches)
+    assert one.chunks == other.chunks
     assert sum(s.span.end - s.span.start for s in one.stretches if s.span) == pytest.approx(140)
     assert [video.id for video in other.ranges] == ["a@40.000-60.000", "c@1.000-2.000"]
 
@@ -167,7 +148,7 @@ def test_points_overlaps_and_several_labels_in_a_cell() -> None:
 
 def test_test_recordings_are_not_pretrained_on() -> None:
     found = listed("b.mp4,2,4,x,test", "c.mp4,2,4,x,train", "c.mp4,10,12,x,test", columns=",split")
-    assert {s.group for s in found.stretches if s.splits["1"] == "train"} == {"a", "c"}
+    assert {s.group for s in found.stretches if s.splits["1"] == "train"} == {"a"}
     assert [event[1:5] for event in found.events if event.recording == "c"][2:4] == [
         (4, 7, NONE, "train"),
         (7, 10, NONE, "test"),
@@ -183,7 +164,7 @@ def test_the_budget_takes_rare_events_first_and_pretrains_on_what_no_label_chang
     assert found.seconds[0] == 3740
     assert 720 - 48 < found.seconds[1] <= 720
     assert (2000, 2001, "rare") in events(found, "long")
-    assert found.stretches == without.stretches
+    assert [stretch.id for stretch in found.stretches] == [stretch.id for stretch in without.stretches]
     stored = sum(chunk.id.startswith("long") for chunk in found.chunks)
     assert sum(end - start for start, end, _ in events(found, "long")) == 48 * stored
 

@@ -14,8 +14,8 @@ import cocon
 from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.datasets.inputs import videos_from
+from cocon.datasets.known.set_aside import read_set_aside
 from cocon.evaluation.ablation import read_ablation
-from cocon.evaluation.gate import WITHIN_TRAINING
 from cocon.features.clips.table import read_features
 from cocon.inference.metrics import AllSeenError
 from cocon.inference.retrieval import in_project
@@ -83,18 +83,17 @@ def test_one_behaviour_is_enough_and_unmarked_movement_is_background(project: tu
     _, output = project
     assert "7 events of 1 behaviour in 3 recordings; 1 min 30 s of unmarked time is background" in output
     assert "24 s is unknown and used only for pretraining (1 recording without labels)" in output
-    assert "Timelines: 7 events in 1 min 51 s of 3 recordings, cross-validated on 3 folds" in output
+    assert "Timelines: 2 events in 24 s of 1 recording, kept for the test" in output
     assert "day3@0.000-" in Path("results/rec/pretraining.csv").read_text()
     for page in ("report.html", "model/README.md"):
         assert "always background" in Path("results/rec", page).read_text()
-        assert "accuracy on new recordings has not been measured" in Path("results/rec", page).read_text()
     model = cocon.load("results/rec/model")
     segments = model.timeline("new.mp4")
     assert jumps(segments) == pytest.approx(np.array([(10, 13), (95, 98)]), abs=0.5)
     assert [segment.label for segment in segments] == [None, "jump", None, "jump", None]
     assert (segments[0].start, segments[-1].end) == pytest.approx((0, 110), abs=0.1)
     assert model.classes_.tolist() == ["jump"]
-    assert model.metrics_[-1]["within_training"]
+    assert model.metrics_[-1]["seconds"] == pytest.approx(24, abs=0.5)
     assert model.predict_proba("rec/day3.mp4")[0, 0] > 0.5
 
 
@@ -132,7 +131,7 @@ def test_recordings_get_one_learner_and_no_pretrained_model(project: tuple[Path,
     assert files == {"README.md", "events.npz", "model.json", "reference.json", "similarity.npz", *further}
     assert not Path("results/rec/features").exists()
     (row,) = json.loads(Path("results/rec/summary.json").read_text())["rows"]
-    assert row["chance"] == pytest.approx(90 / 111, abs=0.02)
+    assert row["chance"] == pytest.approx(18 / 24, abs=0.02)
     assert row["top1"] > 0.9
     page = Path("results/rec/report.html").read_text()
     assert "What more annotation would give" in page
@@ -164,12 +163,30 @@ def test_an_ablation_compares_frames_by_recordings(
     Path("ablation.yaml").write_text(json.dumps({"ablations": {"rec": section}}))
     cocon_run("ablation_rec", "--configfile", "short.yaml", "rec.yaml", "ablation.yaml", "--cores", "1")
     ablation = read_ablation(Path("results/rec/ablation_rec.json"))
-    assert WITHIN_TRAINING in ablation.warnings
-    assert WITHIN_TRAINING in Path("results/rec/summary.json").read_text()
     untrained, trained = ablation.cells
     (paired,) = trained.comparisons
-    assert (paired.reference, paired.groups) == ("random", 3)
+    assert (paired.reference, paired.groups) == ("random", 1)
     assert paired.difference == pytest.approx(trained.mean - untrained.mean)
+
+
+@pytest.mark.thorough
+def test_events_that_the_encoders_have_seen_give_a_model_and_no_figure(
+    project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(shutil.copytree(project[0], tmp_path / "copy"))
+    (waiting,) = read_set_aside(Path("results/rec"))
+    rows = Path("events.csv").read_text().splitlines()
+    Path("events.csv").write_text("\n".join(row for row in rows if not row.startswith(waiting)))
+    output = cocon_run(*RUN, "--table", "events.csv")
+    assert f"annotate what was kept from them, '{waiting}'" in " ".join(output.split())
+    assert "pretrained again" not in output
+    for name in ("report.html", "model/README.md", "summary.json", "events/events.json"):
+        text = Path("results/rec", name).read_text()
+        assert "There is no accuracy" in text
+        assert "frame accuracy" not in text.replace("_", " ")
+    model = cocon.load("results/rec/model")
+    assert not model.metrics_
+    assert len(jumps(model.timeline("new.mp4"))) == 2
 
 
 def test_search_sees_unmarked_time(project: tuple[Path, str]) -> None:
