@@ -220,6 +220,8 @@ def add_table_files(parser: argparse.ArgumentParser) -> None:
     add_left_out(parser)
     about = "by split that stays whole, its test videos seen in pretraining and all of them, as {2: [30, 60]}"
     add("--seen", default="{}", help=about)
+    about = "the encoders among the rows that `cocon import` wrote, whose origin is noted"
+    add("--imported", nargs="+", type=Path, default=[], metavar="FILE", help=about)
     add("--output", type=output_file, help="the .json to write (not with --show)")
     add("--csv", type=output_file, help="the .csv to write (not with --show)")
 

@@ -42,7 +42,7 @@ from cocon.evaluation.summary import (
 )
 from cocon.evaluation.summary_comparisons import with_comparisons
 from cocon.evaluation.summary_text import format_cells, format_summary
-from cocon.evaluation.training_notes import notes_of_training, notes_on
+from cocon.evaluation.training_notes import notes_of_checkpoints, notes_of_training, notes_on
 from cocon.files import output_file, write_csv, write_json
 from cocon.registry.forms import code_or, form_named
 from cocon.registry.pretrainings import RANDOM
@@ -127,9 +127,11 @@ def run(args: argparse.Namespace) -> None:
         for result in stored.values()
     ]
     seen = parse_settings(args.seen, Seen).root
-    results = [_with_seen(result, seen) for result in results]
+    checkpoints = sorted({path.parent.name for path in args.imported})
+    results = [row if row.task.pretraining in checkpoints else _with_seen(row, seen) for row in results]
     notes = notes_on(results, args.encoders)
     notes += notes_on_convergence({result.task: path for path, result in stored.items()})
+    notes += notes_of_checkpoints(args.imported)
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
     if args.validation:
@@ -141,7 +143,7 @@ def run(args: argparse.Namespace) -> None:
     summary = Summary(
         results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "", protocol=args.protocol
     )
-    summary = replace(summary, left_out=gate.as_lists())
+    summary = replace(summary, left_out=gate.as_lists(), checkpoints=checkpoints)
     if args.multi_label and args.metrics:
         summary = _with_multi_label(summary, args, videos)
     else:

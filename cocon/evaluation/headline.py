@@ -40,6 +40,7 @@ class Headline:
         published: the paper's figures of fine-tuning that these results can be compared with. If there are
             any for the pretraining, fine-tuning is reported, and otherwise the first protocol.
         protocol: the protocol to report instead, if it has results.
+        checkpoints: the names among the rows that are weights of other code bases.
 
     Attributes:
         title: what was measured.
@@ -58,16 +59,17 @@ class Headline:
         pretraining: str = "",
         published: Sequence[Published] = (),
         protocol: str = "",
+        checkpoints: Sequence[str] = (),
     ) -> None:
         self.class_mean: ClassMean | None = None
         pretrainings = ordered("pretraining", (row.task.pretraining for row in results))
-        wanted = pretraining if pretraining in pretrainings else main_of(pretrainings)
+        wanted = pretraining if pretraining in pretrainings else _main_of(pretrainings, checkpoints)
         figures = [figure for figure in published if OURS[figure.model] == wanted]
         if all(row.task.protocol != protocol for row in results):
             protocol = figures[0].protocol if figures else min(results, key=position).task.protocol
         figures = [figure for figure in figures if figure.protocol == protocol]
         self.table = table = AccuracyTable([row for row in results if row.task.protocol == protocol])
-        name = wanted if wanted in table.pretrainings else main_of(table.pretrainings)
+        name = wanted if wanted in table.pretrainings else _main_of(table.pretrainings, checkpoints)
         self.pretraining = name
         cells = {view: row[name] for view, row in table.cells.items() if name in row}
         # An ensemble follows the views that it joins, so the last of some views stands for them all.
@@ -191,3 +193,8 @@ def _remainder(accuracy: float | None) -> str:
     if accuracy is None:
         return "No other test video is left, so the result says nothing about new videos."
     return f"On the other test videos the accuracy is {100 * accuracy:.1f} %."
+
+
+def _main_of(rows: Sequence[str], checkpoints: Sequence[str]) -> str:
+    """Return the row of the main result. It is never a checkpoint, which the saved model cannot have."""
+    return main_of([name for name in rows if name not in checkpoints])

@@ -44,7 +44,17 @@ _HINT_IF_DAMAGED = "pass a .json file that CoCon wrote; if it is one, delete it 
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
 #: The parts of a summary that its file has unless they are empty.
-_IF_ANY = ("seen", "left_out", "notes", "warnings", "label_issues", "no_accuracy", "protocol", "agreements")
+_IF_ANY = (
+    "seen",
+    "left_out",
+    "notes",
+    "warnings",
+    "label_issues",
+    "no_accuracy",
+    "protocol",
+    "agreements",
+    "checkpoints",
+)
 
 
 @dataclass(frozen=True)
@@ -66,6 +76,7 @@ class Summary:
         agreements: How well the views agree on related classes, by pretraining, where some are compared.
         comparisons: The main pretraining beside CPC, and beside that of the data set under ``based_on``.
         left_out: By split, the test clips that no figure counts, because the training has seen them.
+        checkpoints: The names among the rows that stand for weights of other code bases.
     """
 
     results: list[Result]
@@ -81,6 +92,13 @@ class Summary:
     agreements: dict[str, float] = field(default_factory=dict)
     comparisons: list[Comparison] = field(default_factory=list)
     left_out: dict[str, list[str]] = field(default_factory=dict)
+    checkpoints: list[str] = field(default_factory=list)
+
+    @property
+    def pretrainings(self) -> list[str]:
+        """The names of the rows, in order, without the checkpoints. The main result is of one of these."""
+        names = ordered("pretraining", (row.task.pretraining for row in self.results))
+        return [name for name in names if name not in self.checkpoints]
 
     @property
     def gate(self) -> Gate:
@@ -109,7 +127,7 @@ class Summary:
         if self.setting.is_part:
             sentences.append(f"Only some chosen classes of {self.public} are tested.")
         pretrained_on = self.setting.pretrained_on
-        is_pretrained = any(row.task.pretraining != RANDOM for row in self.results)
+        is_pretrained = any(name != RANDOM for name in self.pretrainings)
         if is_pretrained and pretrained_on != self.setting.kind and pretrained_on in SOURCES:
             sentences.append(f"The encoders were pretrained on {source(pretrained_on).title}.")
         return sentences
@@ -134,7 +152,8 @@ class Summary:
     def headline(self, pretraining: str = "") -> Headline:
         """Return the result of a pretraining, by default of the main one. There must be results."""
         cells = cells_beside(self.reported, self.setting) if self.setting else []
-        headline = Headline(self.reported, pretraining, [cell.published for cell in cells], self.protocol)
+        published = [cell.published for cell in cells]
+        headline = Headline(self.reported, pretraining, published, self.protocol, self.checkpoints)
         if self.own and self.by_class and self.is_main(pretraining):
             headline.class_mean = self.by_class.mean
         if not self.unseen:

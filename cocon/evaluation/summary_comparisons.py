@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from cocon.datasets.manifest import TEST, Video
-from cocon.evaluation.accuracy_table import grouped, ordered
+from cocon.evaluation.accuracy_table import grouped
 from cocon.evaluation.comparison import Encoders, compare_encoders
 from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.metrics import Task
@@ -61,9 +61,7 @@ def with_comparisons(
 
 def _encoders(summary: Summary, scores: Mapping[Task, ScoreFile], pretraining: str = "") -> Encoders:
     """Return the results of a summary's pretraining, by default of the main one."""
-    pretraining = pretraining or main_of(
-        ordered("pretraining", (row.task.pretraining for row in summary.results))
-    )
+    pretraining = pretraining or main_of(summary.pretrainings)
     return Encoders(pretraining, summary.reported, scores, summary.agreements.get(pretraining))
 
 

@@ -343,7 +343,9 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         if view_rows := [row for row in rows if row["view"] == name]:
             spread = _interval(view_rows)
             lines.append(f"| {title} | {100 * mean(row['top1'] for row in view_rows):.1f} % | {spread} |")
-    headline = summary.headline() if summary.own else Headline(summary.reported)
+    headline = (
+        summary.headline() if summary.own else Headline(summary.reported, checkpoints=summary.checkpoints)
+    )
     sentences = [
         f"These figures come from classifiers that were fitted without the {rows[0]['n']:,} test videos; "
         f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "

@@ -111,7 +111,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     stage1.pop("loss", None)  # a single term: the same as L_cpc
     logs = {path.parent.name: path for path in folder.glob("*/log.jsonl")}
     teaching_log = logs.pop("taught", None)
-    trained = logs.keys() | set(inputs.pretrainings) - {RANDOM}
+    trained = logs.keys() | set(inputs.summary.pretrainings) - {RANDOM}
     if stage1:
         runs.append(_run(inputs, "Stage 1: every view alone", stage1, unfolded=True))
     elif trained - WITHOUT_STAGE1:

@@ -18,6 +18,7 @@ from cocon.registry.views import PHOTOGRAPH, view_named
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
+from cocon.workflow.stages.checkpoints import imported_for
 from cocon.workflow.stages.encoders import check_training, with_training_views
 from cocon.workflow.stages.evaluated import (
     Cell,
@@ -135,6 +136,7 @@ def summary_job(
         options = {
             **seen_options(project, dataset, cells),
             "encoders": paths.trainings(dataset),
+            "imported": imported_for(project, dataset, cells),
             "metrics": [paths.metrics(dataset, *cell) for cell in cells],
         }
     job = _summary(project, paths.summary(dataset), dataset, cells, audit=audit, **options)
