@@ -33,12 +33,6 @@ def _adaptive_avg_pool2d(x_FCHW: Tensor, output_size: int | Sequence[int]) -> Te
     return x_FCHW
 
 
-def _gradient(x: Tensor, dim: int) -> tuple[Tensor]:
-    """Return central differences along an axis, and one-sided ones at its ends."""
-    x = x.transpose(0, dim)
-    return (torch.cat([x[1:2] - x[:1], (x[2:] - x[:-2]) / 2, x[-1:] - x[-2:-1]]).transpose(0, dim),)
-
-
 def _movedim(x: Tensor, source: int, destination: int) -> Tensor:
     """Move an axis by non-negative indices, because the exporter would write a negative one as it is."""
     return x.movedim(source % x.dim(), destination % x.dim())
@@ -57,7 +51,6 @@ def _unflatten(x: Tensor, dim: int, sizes: Sequence[int]) -> Tensor:
 
 _REPLACED: dict[Any, Callable[..., Any]] = {
     F.adaptive_avg_pool2d: _adaptive_avg_pool2d,
-    torch.gradient: _gradient,
     torch.triu_indices: _triu_indices,
     Tensor.movedim: _movedim,
     Tensor.unflatten: _unflatten,

@@ -44,13 +44,24 @@ def geometry(x_FKHWJ: Tensor) -> Tensor:
     first_P, second_P = torch.triu_indices(xy_FKJ2.shape[2], xy_FKJ2.shape[2], 1, device=xy_FKJ2.device)
     pairs_FKP2 = joints_FKJ2[:, :, first_P] - joints_FKJ2[:, :, second_P]
     distances_FKP1 = pairs_FKP2.square().sum(3, keepdim=True).sqrt()
-    steps_FKJ2 = torch.gradient(xy_FKJ2, dim=1)[0] if xy_FKJ2.shape[1] > 1 else torch.zeros_like(xy_FKJ2)
+    steps_FKJ2 = _steps(xy_FKJ2) if xy_FKJ2.shape[1] > 1 else torch.zeros_like(xy_FKJ2)
     # tanh bounds the jumps of wrong detections
     velocities_FKJ2 = torch.tanh(3 * steps_FKJ2 / size_F111) * seen_FKJ1.amin(1, keepdim=True)
     speeds_FKJ1 = velocities_FKJ2.square().sum(3, keepdim=True).sqrt()
     parts = [strength_FKJ1, spread_FKJ2, middle_FK12, joints_FKJ2, velocities_FKJ2, speeds_FKJ1]
     parts += [distances_FKP1, pairs_FKP2 / (distances_FKP1 + 0.1)]
     return torch.cat([part.flatten(2) for part in parts], dim=2)
+
+
+def _steps(xy_FKJ2: Tensor) -> Tensor:
+    """Return central differences over time, and one-sided ones at the ends.
+
+    These are the values of ``torch.gradient``, which cannot be exported for batches of any size.
+    """
+    first = xy_FKJ2[:, 1:2] - xy_FKJ2[:, :1]
+    middle = (xy_FKJ2[:, 2:] - xy_FKJ2[:, :-2]) / 2
+    last = xy_FKJ2[:, -1:] - xy_FKJ2[:, -2:-1]
+    return torch.cat([first, middle, last], dim=1)
 
 
 class KeypointMlp(EncoderNetwork):
