@@ -2,6 +2,7 @@
 
 The folder has the weights, all settings that an embedding depends on (including those of the extraction) and
 a model card. ``cocon embed`` and ``cocon.load_encoder`` read it on any machine, without the training data.
+With ``--format``, it also has files that PyTorch runs without CoCon.
 """
 
 import argparse
@@ -9,8 +10,9 @@ import logging
 from pathlib import Path
 
 from cocon.commands.arguments import add_shards
-from cocon.export.config import POOLINGS
+from cocon.export.config import FORMATS, POOLINGS
 from cocon.files import output_folder
+from cocon.text.terminal import say
 
 log = logging.getLogger(__name__)
 
@@ -24,6 +26,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=output_folder,
         required=True,
         help="the output folder; an earlier export is replaced",
+    )
+    add(
+        "--format",
+        choices=FORMATS,
+        help="also write each network for use without CoCon, and print how; pt2: VIEW.pt2, for "
+        "torch.export.load; torchvision: VIEW.pth, a state dict, where torchvision has the same network",
     )
     add_shards(
         parser,
@@ -53,6 +61,7 @@ def run(args: argparse.Namespace) -> None:
     """Write the folder."""
     from cocon.config.load import parse_settings
     from cocon.export.observed import ObservedSettings
+    from cocon.export.other_formats import usage
     from cocon.export.write import export
 
     config = export(
@@ -65,6 +74,9 @@ def run(args: argparse.Namespace) -> None:
         summary=args.summary,
         licence=args.licence,
         framing=args.framing,
+        file_format=args.format,
         observed=parse_settings(args.settings, ObservedSettings),
     )
     log.info("%s: %s, %s", args.output, config.pretraining, ", ".join(config.views))
+    if args.format:
+        say(usage(args.output, args.format, config))

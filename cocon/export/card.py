@@ -7,6 +7,7 @@ from cocon.config.schema import Network
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.summary import format_tables
 from cocon.export.config import EncoderConfig, ExportedView
+from cocon.export.input_text import frame_rate
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, STAGE1, TERMS
 from cocon.registry.views import view_named
@@ -21,7 +22,12 @@ _LICENCE = "Not stated here. Ask those who trained these weights before you use 
 
 
 def model_card(
-    config: EncoderConfig, results: Sequence[Result], name: str, licence: str, left_out: Sequence[str] = ()
+    config: EncoderConfig,
+    results: Sequence[Result],
+    name: str,
+    licence: str,
+    left_out: Sequence[str] = (),
+    without_cocon: str = "",
 ) -> str:
     """Return the text of the exported folder's ``README.md``.
 
@@ -31,15 +37,13 @@ def model_card(
         name: the name of the encoder.
         licence: the licence of the weights, or an empty string if none is stated.
         left_out: the other views of the training, whose encoders are not exported.
+        without_cocon: Markdown on the files that other programs run, if there are any.
     """
     views = list(config.views)
     pooled = _POOLED[config.embedding]
     blocks = config.clip.blocks
     frames = config.clip.frames_per_block
-    stride = config.clip.stride
-    rate = "every frame" if stride == 1 else f"one in {stride} frames"
-    if fps := config.views[views[0]].extraction.get("fps"):
-        rate = f"{fps / stride:g} frames a second"
+    rate = frame_rate(config)
     exported = config.views.values()
     labels = labels_used([view.network for view in exported], [view.training for view in exported])
     licence_line = f"license: {licence}\n" if licence else ""
@@ -48,6 +52,7 @@ def model_card(
     versions = ", ".join(f"{program} {version}" for program, version in config.exported_with.items())
     lacking = f" Those of {', '.join(left_out)} are not exported." if left_out else ""
     accuracy = f"```\n{format_tables(results)}\n```" if results else "Not stated at the export."
+    other_use = f"\n## Use without CoCon\n\n{without_cocon}" if without_cocon else ""
     return f"""\
 ---
 library_name: cocon
@@ -78,7 +83,7 @@ and L2-normalised. `multi_view` is that of all views, side by side.
 `encoder.embed_frames(frames, fps)` does the same for RGB frames in memory, `uint8` (T, H, W, 3).
 `encoder.networks[view]` takes windows (B, N, C, K, H, W) that you have cropped: as `uint8`, or as floats
 `(x / 255 - mean) / std` with the `normalisation` in `config.json`.
-{_describe_observed(config)}
+{_describe_observed(config)}{other_use}
 ## Training
 
 - {_describe_encoders(config)}

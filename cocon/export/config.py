@@ -35,6 +35,11 @@ Pooling = Literal["encoder", "encoder_max", "context"]
 
 POOLINGS: tuple[str, ...] = get_args(Pooling)
 
+Format = Literal["pt2", "torchvision"]
+"""A form in which the folder also holds its networks; see :mod:`cocon.export.other_formats`."""
+
+FORMATS: tuple[str, ...] = get_args(Format)
+
 
 class Normalisation(Section):
     """The network input is ``(stored / 255 - mean) / std`` per channel."""

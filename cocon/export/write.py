@@ -16,15 +16,18 @@ from cocon.export.config import (
     NAME,
     EncoderConfig,
     ExportedView,
+    Format,
     Normalisation,
     Pooling,
 )
 from cocon.export.embedder import Embedder, metadata
 from cocon.export.observed import ObservedSettings
+from cocon.export.other_formats import usage, write_networks
 from cocon.export.parameters import settings_of
 from cocon.files import sha256_of, write_json, write_text
 from cocon.files.folders import replaced_folder
 from cocon.losses.cocon import canonical_order
+from cocon.models.foreign import ForeignEncoder
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLES, by_origin, shards_of, view_named
 from cocon.shards import ShardSet
@@ -65,6 +68,7 @@ def export(
     licence: str = "",
     observed: ObservedSettings | None = None,
     framing: str = "",
+    file_format: Format | None = None,
 ) -> EncoderConfig:
     """Write the folder of an exported encoder.
 
@@ -80,10 +84,12 @@ def export(
         licence: the licence that the publisher has chosen for the weights.
         observed: how the files of observed views were read in training.
         framing: replaces the ``clip.framing`` of the training, if that follows a view without a checkpoint.
+        file_format: the format of further files, which hold the networks for programs without CoCon.
 
     Raises:
         CoConError: a checkpoint is no encoder, two have the same view or do not belong together, how a view
-            was extracted is unknown or contradictory, or the output folder is not an export.
+            was extracted is unknown or contradictory, the output folder is not an export, or
+            ``file_format`` can hold none of the networks.
     """
     FOLDER.check_replaceable(output)
     loaded = _load_checkpoints(checkpoints)
@@ -109,14 +115,15 @@ def export(
         followed = _followed_view_parameters(clip.follows, extraction, shards, shard_count)
     versions = {name: version for name, version in provenance().items() if version}
     left_out = sorted({*observed.observed, *observed.training_views} - origins.keys())
+    embedders = {view: Embedder(network, pooling, view) for view, (_, network, _) in loaded.items()}
     with replaced_folder(output) as folder:
         views = {}
-        for view, (_, network, info) in loaded.items():
+        for view, (_, _, info) in loaded.items():
             path = folder / f"{view}.safetensors"
             document = metadata(view, info.network, clip, pooling, extraction[view])
             if PLUGIN in info.extra:
                 document[PLUGIN] = info.extra[PLUGIN]
-            weights = Embedder(network, pooling, view).state_dict()
+            weights = embedders[view].state_dict()
             path.write_bytes(to_bytes({name: x.contiguous() for name, x in weights.items()}, document))
             views[view] = ExportedView(
                 file=path.name,
@@ -138,8 +145,12 @@ def export(
             accuracy=[result.row() for result in results if result.task.pretraining == pretraining],
             exported_with=versions | extraction_code(extraction),
         )
+        without_cocon = ""
+        if file_format:
+            write_networks(folder, file_format, embedders, config)
+            without_cocon = usage(Path(output.name), file_format, config)
         write_json(folder / NAME, config.model_dump(mode="json", by_alias=True))
-        write_text(folder / CARD, model_card(config, results, output.name, licence, left_out))
+        write_text(folder / CARD, model_card(config, results, output.name, licence, left_out, without_cocon))
     return config
 
 
@@ -148,6 +159,10 @@ def _load_checkpoints(paths: Sequence[Path]) -> dict[str, _Checkpoint]:
     loaded: dict[str, _Checkpoint] = {}
     for path in paths:
         network, info = load_network(path)
+        if isinstance(network.encoder, ForeignEncoder):
+            raise CheckpointError(
+                f"{path} was trained by another code base, and can only be evaluated", "use its original file"
+            )
         if info.view in loaded:
             raise CheckpointError(
                 f"{loaded[info.view].path} and {path} are both encoders of the view '{info.view}'",
