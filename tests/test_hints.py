@@ -45,7 +45,7 @@ SHOWN_BY = {
     "cocon/planning/": "plan",
     "cocon/planning/notice.py": "run",
     "cocon/planning/size.py": "run",
-    "cocon/report/contact_sheet.py": "shards",
+    "cocon/report/view_painter.py": "shards",
     "cocon/signals/": "run predict",
     "cocon/timelines/marking/": "suggest",
     "cocon/timelines/marking/saved_marks.py": "run",
