@@ -71,7 +71,7 @@ class Lead(NamedTuple):
 class Training(NamedTuple):
     """How some encoders were trained: the ``settings`` that they depend on, and the ``code`` in words."""
 
-    settings: Mapping[str, Any]
+    settings: dict[str, Any]
     code: str
 
 
