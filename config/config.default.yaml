@@ -682,3 +682,6 @@ ablations:  # by name; each gives the target ablation_<name>
     # values to compare, by dotted key of the recipe, or under views (lists of views) or labels (training labels per
     # class, their share such as 10%, or all); with several keys, all combinations [for any key: list]
     sweep: {}
+    # what the rows get paired differences to, named as in the table: pretrainings, variants such as labels=all, or
+    # single rows; empty: the first variant, random, cmc, cpc and cocon [list, each text]
+    references: []

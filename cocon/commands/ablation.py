@@ -4,8 +4,7 @@ A path may be a pattern of several files: ``evaluation/{cpc,cocon}/rgb/linear_sp
 """
 
 import argparse
-import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -15,20 +14,29 @@ from cocon.commands.arguments import add_table_files, gate_of
 from cocon.commands.summary import Seen
 from cocon.config.load import parse_settings
 from cocon.config.schema import Section
+from cocon.config.sweeps import fault_of_references
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.ablation import (
-    format_ablation,
+    REFERENCES,
+    AblationResult,
     gather,
     read_ablation,
     warnings_of_groups,
     write_ablation,
 )
+from cocon.evaluation.ablation_tables import accuracy_tables, format_ablation, notes_of, setting_of
+from cocon.evaluation.ablation_trainings import curves_of, trainings_in, warnings_of
+from cocon.evaluation.accuracy_table import grouped
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
-from cocon.evaluation.training_notes import notes_of_training
+from cocon.evaluation.training_notes import notes_of_checkpoints
+from cocon.files import output_file, write_text
 from cocon.files.checked import parse_object
 from cocon.text.brace_paths import expanded
+from cocon.text.latex import as_latex
+from cocon.text.markdown import as_markdown
 from cocon.text.terminal import say
+from cocon.text.words import listed
 from cocon.training.provenance import provenance
 
 
@@ -39,12 +47,14 @@ class _Variant(Section):
     metrics: tuple[str, ...] = Field(min_length=1, description="patterns of the files of metrics")
     relations: tuple[str, ...] = Field((), description="patterns of the files of relations")
     neighbours: tuple[str, ...] = Field((), description="patterns of the files of neighbours")
+    logs: tuple[str, ...] = Field((), description="patterns of the logs of its trainings")
+    values: dict[str, str] = Field({}, description="its value of each swept key")
 
 
 class _Sweep(Section):
     """The value of ``--sweep``."""
 
-    variants: tuple[_Variant, ...] = Field(min_length=1, description="the others are compared with the first")
+    variants: tuple[_Variant, ...] = Field(min_length=1, description="in the order of the table")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -67,7 +77,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--sizes", nargs="*", default=[], metavar="JSON", help="output of `cocon sizes`, by split"
     )
     parser.add_argument(
-        "--logs", nargs="*", default=[], metavar="JSONL", help="training logs, whose warnings are repeated"
+        "--logs", nargs="*", default=[], metavar="JSONL", help="training logs, for their curves and warnings"
     )
     parser.add_argument(
         "--settings",
@@ -76,13 +86,24 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="JSON",
         help="the settings to record in the table",
     )
+    parser.add_argument(
+        "--references",
+        nargs="+",
+        default=[],
+        metavar="ROW",
+        help=f"what the rows are compared with; default: the first variant, {', '.join(REFERENCES[1:])}",
+    )
     add_table_files(parser)
+    parser.add_argument("--latex", type=output_file, help="the .tex to write, with the accuracies")
+    parser.add_argument("--markdown", type=output_file, help="the .md to write, with the accuracies")
 
 
 def run(args: argparse.Namespace) -> None:
     """Print the tables; with ``--metrics`` write them first."""
     if args.show:
-        say(format_ablation(read_ablation(args.show)))
+        ablation = read_ablation(args.show)
+        _write_for_papers(ablation, args)
+        say(format_ablation(ablation))
         return
     if args.output is None or args.csv is None:
         option = "--sweep" if args.sweep else "--metrics"
@@ -92,32 +113,51 @@ def run(args: argparse.Namespace) -> None:
     gate = gate_of(args, videos)
     seen = parse_settings(args.seen, Seen).root
     sizes = _files(args.sizes)
+    references = args.references or REFERENCES
     if args.metrics:
-        ablation = gather(
-            _files(args.metrics), _files(args.relations), _files(args.neighbours), sizes, groups, seen, gate
-        )
+        metrics, relations, neighbours = map(_files, (args.metrics, args.relations, args.neighbours))
+        ablation = gather(metrics, relations, neighbours, sizes, groups, seen, gate, references)
+        logs = {"": _files(args.logs)}
     else:
-        variants = [
-            VariantFiles(
-                variant.label, _files(variant.metrics), _files(variant.relations), _files(variant.neighbours)
+        variants = []
+        logs = {}
+        for variant in parse_settings(args.sweep, _Sweep).variants:
+            metrics, relations, neighbours = map(
+                _files, (variant.metrics, variant.relations, variant.neighbours)
             )
-            for variant in parse_settings(args.sweep, _Sweep).variants
-        ]
-        ablation = gather_sweep(variants, sizes, groups, seen, gate)
-    warnings = [*warnings_of_groups(ablation.cells), *_warnings(_files(args.logs), args.output.parent)]
+            variants.append(VariantFiles(variant.label, metrics, relations, neighbours, variant.values))
+            logs[variant.label] = _files([*args.logs, *variant.logs])
+        ablation = gather_sweep(variants, sizes, groups, seen, gate, references)
+    _check_references(args.references, ablation)
+    trainings = trainings_in(logs)
+    ablation = replace(ablation, trainings=curves_of(trainings))
+    warnings = [*warnings_of_groups(ablation.cells), *_lacking_rows(ablation), *warnings_of(trainings)]
+    warnings += notes_of_checkpoints(args.imported)
     ablation = replace(ablation, warnings=warnings, settings=args.settings, versions=provenance())
+    _write_for_papers(ablation, args)
     write_ablation(ablation, args.output, args.csv)
     say(format_ablation(ablation))
 
 
-def _warnings(logs: Iterable[Path], results: Path) -> list[str]:
-    """Return the warnings of trainings, each named by its place among the results: ``seed1/pretrain/cpc``."""
-    warnings = []
-    for log in logs:
-        view = log.name.removesuffix("log.jsonl").rstrip(".")  # stage 1 has a log per view
-        name = Path(os.path.relpath(log.parent, results), view).as_posix()
-        warnings += notes_of_training(log, name)
-    return list(dict.fromkeys(warnings))
+def _check_references(references: Sequence[str], ablation: AblationResult) -> None:
+    """Raise a ``ConfigError`` for a reference that names no pretraining, variant or row."""
+    rows = [(cell.pretraining, cell.variant) for cell in ablation.cells]
+    if fault := fault_of_references(references, rows):
+        raise ConfigError(f"--references: {fault}")
+
+
+def _lacking_rows(ablation: AblationResult) -> Iterator[str]:
+    """Yield a note for each pretraining that some sets of views do not have."""
+    for pretraining, cells in grouped(ablation.cells, lambda cell: cell.pretraining).items():
+        present = {cell.variant for cell in cells}
+        if lacking := [label for label in ablation.variants if label not in present]:
+            yield f"{pretraining} has no row with {listed(lacking, quoted=False)}: it needs other views"
+
+
+def _write_for_papers(ablation: AblationResult, args: argparse.Namespace) -> None:
+    for path, render in ((args.latex, as_latex), (args.markdown, as_markdown)):
+        if path:
+            write_text(path, render(accuracy_tables(ablation), setting_of(ablation), notes_of(ablation)))
 
 
 def _files(patterns: Iterable[str]) -> list[Path]:

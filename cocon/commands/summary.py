@@ -264,4 +264,5 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
     for name in ablations:
         table = config.results / config.ablations[name].dataset / f"ablation_{name}.csv"
         say(f"\ntable: {table.absolute()}")
+        say(f"beside it for a paper: {table.stem}.tex, {table.stem}.md, and any figures {table.stem}.*.svg")
     return bool(names or ablations)

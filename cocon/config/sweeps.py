@@ -6,7 +6,7 @@ workflow. :mod:`cocon.workflow.stages.shared_paths` decides which results they s
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from itertools import combinations, product
 from typing import Any
@@ -21,6 +21,7 @@ from cocon.files import fingerprint
 #: New values by swept key.
 Changes = Mapping[str, Any]
 _NAME_LENGTH = 60  # of the readable part of a variant's name
+_NUMBER = r"[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?"
 
 
 def grid(ablation: Ablation) -> list[Changes]:
@@ -36,13 +37,40 @@ def subsets(changes: Changes) -> Iterator[Changes]:
 
 
 def variant_label(changes: Changes) -> str:
-    """Return the text for tables, such as ``loss.cooperation=1``; a key keeps its last two parts."""
-    words = []
-    for key, value in changes.items():
-        short_key = ".".join(key.split(".")[-2:])
-        text = "+".join(value) if key == SWEPT_VIEWS else _as_text(value)
-        words.append(f"{short_key}={text}")
-    return " ".join(words)
+    """Return the text for tables, such as ``loss.cooperation=1``."""
+    return " ".join(f"{short_key(key)}={text}" for key, text in as_texts(changes).items())
+
+
+def short_key(key: str) -> str:
+    """Return the last two parts of a swept key, which name it in tables."""
+    return ".".join(key.split(".")[-2:])
+
+
+def as_texts(changes: Changes) -> dict[str, str]:
+    """Return the values of a variant as tables show them."""
+    return {key: "+".join(value) if key == SWEPT_VIEWS else _as_text(value) for key, value in changes.items()}
+
+
+def numeric_key(sweep: Mapping[str, Sequence[Any]]) -> str:
+    """Return the key to draw a curve over, or "": the labels, or else the first with several numbers."""
+    varied = [key for key, values in sweep.items() if len(set(map(_as_text, values))) > 1]
+    if SWEPT_LABELS in varied:
+        return SWEPT_LABELS
+    return next((key for key in varied if all(re.fullmatch(_NUMBER, _as_text(v)) for v in sweep[key])), "")
+
+
+def fault_of_references(references: Sequence[str], rows: Sequence[tuple[str, str]]) -> str:
+    """Describe the first reference that is none of some rows, or of their pretrainings or variants.
+
+    Args:
+        references: names as a table shows them.
+        rows: the pretraining of each row, and the label of its variant or "".
+    """
+    parts = dict.fromkeys(filter(None, [*(name for name, _ in rows), *(label for _, label in rows)]))
+    for reference in references:
+        if reference not in parts and reference not in map(" ".join, rows):
+            return f"the table has no '{reference}' (there are: {', '.join(parts)})"
+    return ""
 
 
 def _as_text(value: Any) -> str:

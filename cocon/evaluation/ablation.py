@@ -6,7 +6,7 @@ classes the views agree (see :mod:`cocon.evaluation.relations`).
 
 import logging
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from statistics import mean
@@ -14,43 +14,34 @@ from typing import Any
 
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
+from cocon.evaluation.ablation_trainings import TrainingCurve
 from cocon.evaluation.accuracy_table import (
     grouped,
-    heading,
-    in_blocks,
-    listed_splits,
-    ordered,
     rank,
-    span,
-    terminal_width,
     what_is_tested,
-    wrapped,
 )
 from cocon.evaluation.gate import Gate
 from cocon.evaluation.intervals import Hits, Sample, accuracy_interval, too_few_groups
 from cocon.evaluation.linear import FrameSize
 from cocon.evaluation.metrics import Result, deviation
 from cocon.evaluation.paired import PairedDifference, compare, hits_of
-from cocon.evaluation.paper import CONVENTION
 from cocon.evaluation.scores import groups_of, hits_in
-from cocon.evaluation.summary import read_results, seen_sentence
+from cocon.evaluation.summary import read_results
 from cocon.files import fingerprint, write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
-from cocon.training.class_similarity import NEAREST
 
 log = logging.getLogger(__name__)
 
 AGREEMENT = "agreeing classes"
 NEAR = "same class among the nearest"
 COSINE = "cosine of one class"
-REFERENCES = ("random", "cmc", "cpc")
-"""The reference pretrainings; every other one is compared with those present."""
 FIRST_VARIANT = "first_variant"
 """In a sweep, the reference that stands for the same pretraining with the first value of each key."""
+REFERENCES = (FIRST_VARIANT, "random", "cmc", "cpc", "cocon")
+"""The references of an ablation that names none; every row is compared with those that are present."""
 
 _Key = tuple[str, str, str]
 _FLAT = ("difference", "low", "high", "p", "clear")
-_PAD = " " * 6  # to the width of a figure with its deviation
 
 
 @dataclass(frozen=True)
@@ -99,6 +90,11 @@ class AblationCell:
         """The name of the cell's row in printed tables."""
         return f"{self.pretraining} {self.variant}".strip()
 
+    @property
+    def deviation(self) -> float | None:
+        """The standard deviation that is shown: over the seeds or, with one seed, over the splits."""
+        return self.sd if len(self.seeds) > 1 else self.sd_splits
+
 
 @dataclass(frozen=True)
 class AblationResult:
@@ -106,6 +102,7 @@ class AblationResult:
 
     ``warnings`` are of few test groups, and of its trainings. ``settings`` are the configuration that it was
     made with, and ``versions`` those of the program and its packages when the table was written.
+    ``variants`` has the swept values by key for each variant's label, and ``trainings`` the logs' curves.
     """
 
     cells: list[AblationCell]
@@ -117,6 +114,8 @@ class AblationResult:
     settings: dict[str, Any] = field(default_factory=dict)
     versions: dict[str, str] = field(default_factory=dict)
     left_out: dict[str, list[str]] = field(default_factory=dict)
+    variants: dict[str, dict[str, str]] = field(default_factory=dict)
+    trainings: list[TrainingCurve] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -139,6 +138,7 @@ def gather(
     groups: Mapping[str, str],
     seen: dict[str, tuple[int, int]],
     gate: Gate,
+    references: Sequence[str] = REFERENCES,
 ) -> AblationResult:
     """Read the files of all pretrainings, seeds and splits, and compare the pretrainings.
 
@@ -151,6 +151,7 @@ def gather(
         seen: how many test videos the encoders were pretrained on, and of how many, by split. These splits
             count only by the paper's convention.
         gate: the single test videos that do not count.
+        references: the pretrainings that the others are compared with, in the views that both have.
 
     Raises:
         DatasetError: if a file cannot be used, or pretrainings were repeated with different seeds or splits.
@@ -177,7 +178,7 @@ def gather(
     for cell in cells:
         _check_repetitions(cell, cells[0])
     hits, groups = read_hits(results, groups, seen, gate)
-    cells = [_compared(cell, hits, groups) for cell in cells] + _neighbour_cells(neighbours, seen)
+    cells = [_compared(cell, hits, groups, references) for cell in cells] + _neighbour_cells(neighbours, seen)
     frame_sizes = [FrameSize(**_read(path, "sizes", "sizes", "top1")) for path in sizes]
     rows = [result.row() for result in results.values()]
     return AblationResult(cells, rows, relation_rows, frame_sizes, seen, left_out=gate.as_lists())
@@ -263,7 +264,9 @@ def read_hits(
     return {key: hits_of(repetitions) for key, repetitions in hits_by_cell.items()}, groups
 
 
-def _compared(cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str, str]) -> AblationCell:
+def _compared(
+    cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str, str], references: Sequence[str]
+) -> AblationCell:
     """Return the cell with its interval and its paired differences, if its hits are known."""
     mine = hits.get((cell.measure, cell.pretraining, cell.view))
     seed = cell.seeds[0]
@@ -271,7 +274,7 @@ def _compared(cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str
         return cell
     comparisons = tuple(
         compare(reference, mine, hits[cell.measure, reference, cell.view], groups, seed)
-        for reference in REFERENCES
+        for reference in references
         if reference != cell.pretraining and (cell.measure, reference, cell.view) in hits
     )
     interval = accuracy_interval(Sample.of(mine, groups))
@@ -298,6 +301,12 @@ def _neighbour_cells(paths: Iterable[Path], seen: Collection[str]) -> list[Ablat
     return [_unseen_cell(key, figures[key], seen) for key in order]
 
 
+def references_in(cells: Iterable[AblationCell]) -> list[str]:
+    """Return the references that some cells are compared with; the usual ones come first."""
+    found = dict.fromkeys(paired.reference for cell in cells for paired in cell.comparisons)
+    return [name for name in dict.fromkeys([*REFERENCES, *found]) if name in found]
+
+
 def warnings_of_groups(cells: Iterable[AblationCell]) -> list[str]:
     """Return a warning if the intervals of some cells rest on one or two groups."""
     of_groups = (cell for cell in cells if cell.groups != cell.n)
@@ -315,9 +324,8 @@ def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     # A table that is passed on alone can still be traced to its JSON file.
     origin = {"version": ablation.versions.get("cocon", ""), "settings": fingerprint(ablation.settings)}
     flat = [_flat(cell) | origin for cell in ablation.cells]
-    compared = [f"{name}_{key}" for name in (FIRST_VARIANT, *REFERENCES) for key in _FLAT]
-    used = [column for column in compared if any(column in row for row in flat)]
-    write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *used, *origin, "groups"])
+    compared = [f"{name}_{key}" for name in references_in(ablation.cells) for key in _FLAT]
+    write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *compared, *origin, "groups"])
     write_json(output, asdict(ablation) | {"settings_fingerprint": origin["settings"]})
 
 
@@ -342,129 +350,3 @@ def read_ablation(path: Path) -> AblationResult:
     give = "give a .json of `cocon ablation`"
     with reading(path, "file of an ablation", DatasetError, missing=give, damaged=give):
         return as_type(AblationResult, read_object(path))
-
-
-def format_ablation(ablation: AblationResult) -> str:
-    """Format each protocol's accuracies and paired differences, and then the similarity within classes.
-
-    Rows are pretrainings, and columns views. In a table of accuracies the last column is the number of
-    classes on whose nearest classes all views agree.
-    """
-    measures = grouped(ablation.cells, lambda cell: cell.measure)
-    agreement = {cell.row_name: cell for cell in measures.pop(AGREEMENT, [])}
-    alike = [_likeness(measure, measures.pop(measure)) for measure in (NEAR, COSINE) if measure in measures]
-    tables = []
-    for measure, cells in measures.items():
-        tables += [_accuracies(measure, cells, agreement, ablation), *_differences(measure, cells)]
-    tables += alike
-    if ablation.left_out:
-        tables.append(Gate(ablation.left_out).note)
-    if ablation.seen:
-        tables.append(f"{seen_sentence(ablation.seen)} {_on_seen_splits(ablation)}")
-    if ablation.warnings:
-        tables.append("\n".join(f"Warning: {warning}" for warning in ablation.warnings))
-    return "\n\n".join(tables)
-
-
-def _on_seen_splits(ablation: AblationResult) -> str:
-    if ablation.seen.keys().isdisjoint(ablation.cells[0].splits):
-        return f"The tables leave these splits out. The CSV file also has the means of all, by {CONVENTION}."
-    return f"No other split is tested, so all figures follow {CONVENTION}."
-
-
-def _titled(titles: Sequence[str], table: list[list[str]]) -> str:
-    """Format a table below its titles, within the width of the terminal."""
-    width = terminal_width()
-    return f"{wrapped(titles, width)}\n{in_blocks(table, width)}"
-
-
-def _by_view(texts: Mapping[tuple[str, str], str], absent: str) -> list[list[str]]:
-    """Lay out texts, given by row and view, as a heading and rows; ``absent`` fills the gaps."""
-    views = ordered("view", (view for _, view in texts))
-    names = dict.fromkeys(pretraining for pretraining, _ in texts)
-    rows = [[name, *(texts.get((name, view), absent) for view in views)] for name in names]
-    return [["pretraining", *views], *rows]
-
-
-def _accuracies(
-    measure: str, cells: list[AblationCell], agreement: dict[str, AblationCell], ablation: AblationResult
-) -> str:
-    """Format the accuracies of a protocol, followed by the baselines."""
-    head, *rows = _by_view({(cell.row_name, cell.view): _text(cell) for cell in cells}, _text(None))
-    views = len(head) - 1
-    sizes = ablation.frame_sizes
-    for row in rows:
-        tested = span([cell.n for cell in cells if cell.row_name == row[0]])
-        row += [tested, _text(agreement.get(row[0]), 1)]
-    if any(baseline.sizes > 1 for baseline in sizes):
-        by_frame_size = _number(100 * mean(baseline.top1 for baseline in sizes))
-        rows.append(["frame size", *[by_frame_size] * views, f"{sum(baseline.n for baseline in sizes)}", ""])
-    expected = _number(next(iter(agreement.values())).chance) if agreement else ""
-    chance = ["chance", *[_number(100 * cells[0].chance)] * views, "", expected]
-    table = [row if agreement else row[:-1] for row in ([*head, "n", "classes agreeing"], *rows, chance)]
-    return _titled([f"{heading(measure)}, % ({_means(cells[0])})"], table)
-
-
-def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
-    """Yield a table of the paired differences to each reference that is present."""
-    for reference in (FIRST_VARIANT, *REFERENCES):
-        differences = {
-            (cell.row_name, cell.view): paired
-            for cell in cells
-            for paired in cell.comparisons
-            if paired.reference == reference
-        }
-        if differences:
-            table = _by_view({place: _difference(paired) for place, paired in differences.items()}, "- ")
-            name = cells[0].variant if reference == FIRST_VARIANT else reference
-            title = f"{heading(measure)}: difference to {name} on the same {what_is_tested(measure)}"
-            count = span([paired.groups for paired in differences.values()])
-            are_alone = all(paired.groups == paired.n for paired in differences.values())
-            units = "videos" if are_alone else "group" if count == "1" else "groups"
-            legend = f"intervals from {count} {units}; *: the interval excludes 0, and p < 0.05"
-            yield _titled([f"{title}, points [95 % interval]", legend], table)
-
-
-def _difference(paired: PairedDifference) -> str:
-    interval = f"[{100 * paired.low:+.1f}, {100 * paired.high:+.1f}]"
-    return f"{100 * paired.difference:+.1f} {interval}{'*' if paired.clear else ' '}"
-
-
-def _likeness(measure: str, cells: list[AblationCell]) -> str:
-    """Format the table of nearest videos, or that of cosines."""
-    text = _text if measure == NEAR else _cosine
-    table = _by_view({(cell.row_name, cell.view): text(cell) for cell in cells}, _text(None))
-    means = _means(cells[0])
-    if measure == COSINE:
-        title = f"Mean cosine of test videos of one class (in brackets: of different classes; {means})"
-    else:
-        table.append(["chance", *[_number(100 * cells[0].chance)] * (len(table[0]) - 1)])
-        title = f"Test videos of the same class among the {NEAREST} nearest, % ({means})"
-    return _titled([title], table)
-
-
-def _means(cell: AblationCell) -> str:
-    """Describe what the means and deviations are taken over."""
-    seeds = len(cell.seeds)
-    splits = len(cell.splits)
-    if seeds == 1:
-        return f"mean ± standard deviation of {splits} splits" if splits > 1 else "one seed"
-    text = f"mean ± standard deviation of {seeds} seeds"
-    return f"{text}; means over splits {listed_splits(cell.splits)}" if splits > 1 else text
-
-
-def _text(cell: AblationCell | None, scale: float = 100, digits: int = 1) -> str:
-    """Format a cell's mean and its deviation over seeds or, with one seed, over splits."""
-    if cell is None:
-        return "-" + _PAD
-    spread = cell.sd if len(cell.seeds) > 1 else cell.sd_splits
-    behind = "" if spread is None else f" ±{scale * spread:.{digits}f}"
-    return f"{scale * cell.mean:.{digits}f}{behind:<6}"
-
-
-def _cosine(cell: AblationCell) -> str:
-    return f"{_text(cell, scale=1, digits=2).rstrip()} ({cell.chance:.2f})"
-
-
-def _number(value: float) -> str:
-    return f"{value:.1f}{_PAD}"

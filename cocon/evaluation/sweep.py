@@ -1,24 +1,39 @@
 """Joins the ablations of a sweep's variants in one table, and compares each variant with the first."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from cocon.evaluation.ablation import FIRST_VARIANT, AblationResult, gather, read_hits
+from cocon.evaluation.ablation import (
+    FIRST_VARIANT,
+    REFERENCES,
+    AblationCell,
+    AblationResult,
+    gather,
+    read_hits,
+)
 from cocon.evaluation.accuracy_table import rank
 from cocon.evaluation.gate import Gate
+from cocon.evaluation.intervals import Hits
 from cocon.evaluation.paired import compare
 from cocon.evaluation.summary import read_results
+
+#: A variant's label, a protocol, a pretraining and a view.
+_Place = tuple[str, str, str, str]
 
 
 @dataclass(frozen=True)
 class VariantFiles:
-    """The label of a variant, and its files as :func:`cocon.evaluation.ablation.gather` takes them."""
+    """The label of a variant, its files as :func:`~cocon.evaluation.ablation.gather` takes them, and the
+    value that it has for each swept key.
+    """
 
     label: str
     metrics: Sequence[Path]
     relations: Sequence[Path] = ()
     neighbours: Sequence[Path] = ()
+    values: Mapping[str, str] = field(default_factory=dict)
 
 
 def gather_sweep(
@@ -27,41 +42,67 @@ def gather_sweep(
     groups: Mapping[str, str],
     seen: dict[str, tuple[int, int]],
     gate: Gate,
+    references: Sequence[str] = REFERENCES,
 ) -> AblationResult:
-    """Return the cells of all variants, with their paired differences to the same cell of the first.
+    """Return the cells of all variants, with their paired differences.
 
-    A cell that is made of the first variant's own files gets no such difference.
+    A cell that is made of its reference's own files gets no difference to it.
 
     Args:
-        variants: at least one; all have the same pretrainings, seeds and splits.
+        variants: at least one; all have the same seeds and splits.
         sizes: what ``cocon sizes`` wrote, a file per split.
         groups: the group of each test video; a video without one is its own group.
         seen: by split, how many test videos the encoders were pretrained on, and of how many.
         gate: the single test videos that do not count.
+        references: a pretraining is the reference within each variant; a variant, by its label or as
+            ``first_variant``, that of each pretraining; and a row, named by both, that of all rows.
 
     Raises:
         DatasetError: a file cannot be used.
     """
-    first_results = gate.results(read_results(variants[0].metrics))
-    first_hits, tested_groups = read_hits(first_results, groups, seen, gate)
     cells = []
     rows = []
     relations = []
+    hits: dict[_Place, Hits] = {}
+    files: dict[_Place, set[Path]] = defaultdict(set)
+    tested_groups = dict(groups)
     for variant in variants:
-        ablation = gather(variant.metrics, variant.relations, variant.neighbours, sizes, groups, seen, gate)
-        own_results = gate.results(
-            read_results(path for path in variant.metrics if path not in first_results)
+        label = variant.label
+        ablation = gather(
+            variant.metrics, variant.relations, variant.neighbours, sizes, groups, seen, gate, references
         )
-        own_hits, _ = read_hits(own_results, groups, seen, gate)
-        for cell in ablation.cells:
-            key = (cell.measure, cell.pretraining, cell.view)
-            comparisons = cell.comparisons
-            if key in own_hits and key in first_hits:
-                comparisons += (
-                    compare(FIRST_VARIANT, own_hits[key], first_hits[key], tested_groups, cell.seeds[0]),
-                )
-            cells.append(replace(cell, variant=variant.label, comparisons=comparisons))
-        rows += [row | {"variant": variant.label} for row in ablation.rows]
-        relations += [row | {"variant": variant.label} for row in ablation.relations]
-    cells.sort(key=lambda cell: rank("pretraining", cell.pretraining))
-    return replace(ablation, cells=cells, rows=rows, relations=relations)
+        cells += [replace(cell, variant=label) for cell in ablation.cells]
+        rows += [row | {"variant": label} for row in ablation.rows]
+        relations += [row | {"variant": label} for row in ablation.relations]
+        results = gate.results(read_results(variant.metrics))
+        its_hits, its_groups = read_hits(results, groups, seen, gate)
+        hits |= {(label, *key): value for key, value in its_hits.items()}
+        tested_groups |= its_groups
+        for path, result in results.items():
+            files[label, result.task.protocol, result.task.pretraining, result.task.view].add(path)
+
+    def compared(cell: AblationCell) -> AblationCell:
+        mine = (cell.variant, cell.measure, cell.pretraining, cell.view)
+        differences = [
+            compare(reference, hits[mine], hits[other], tested_groups, cell.seeds[0])
+            for reference, other in _places_of(references, cell, [variant.label for variant in variants])
+            if mine in hits and other in hits and files[mine] != files[other]
+        ]
+        return replace(cell, comparisons=(*cell.comparisons, *differences))
+
+    cells = sorted(map(compared, cells), key=lambda cell: rank("pretraining", cell.pretraining))
+    values = {variant.label: dict(variant.values) for variant in variants}
+    return replace(ablation, cells=cells, rows=rows, relations=relations, variants=values)
+
+
+def _places_of(
+    references: Collection[str], cell: AblationCell, labels: Sequence[str]
+) -> Iterator[tuple[str, _Place]]:
+    """Yield each reference that names a variant or a row, with the place that a cell is compared with."""
+    for reference in references:
+        label = labels[0] if reference == FIRST_VARIANT else reference
+        pretraining, _, label_of_row = reference.partition(" ")
+        if label in labels:
+            yield reference, (label, cell.measure, cell.pretraining, cell.view)
+        elif label_of_row in labels:
+            yield reference, (label_of_row, cell.measure, pretraining, cell.view)

@@ -96,7 +96,7 @@ COMMANDS = {
     "curves": Command(
         "cocon.commands.curves",
         WORKFLOW_STEPS,
-        "plot nearest-neighbour precision over the steps of training runs",
+        "plot the curves of training runs, or those of an ablation",
     ),
     "audit": Command(
         "cocon.commands.audit",

@@ -93,6 +93,7 @@ RULES = {
     "summary": Rule(RunStage.REPORT),
     "page": Rule(RunStage.REPORT),
     "curves": Rule(RunStage.REPORT),
+    "figure": Rule(RunStage.REPORT),
     "paper_cells": Rule(RunStage.REPORT),
     "reproduce_paper": Rule(RunStage.REPORT),
     "model": Rule(RunStage.MODEL),

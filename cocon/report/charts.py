@@ -87,6 +87,7 @@ class Axes:
         scale: of y.
         x_label: what x counts.
         also: more values of y to show.
+        names: if x takes only a few values, their names; x is then 0, 1, 2 and so on.
 
     Attributes:
         x: the smallest and the largest x.
@@ -95,16 +96,22 @@ class Axes:
     """
 
     def __init__(
-        self, series: Sequence[Series], scale: Scale, x_label: str, also: Sequence[float] = ()
+        self,
+        series: Sequence[Series],
+        scale: Scale,
+        x_label: str,
+        also: Sequence[float] = (),
+        names: Sequence[str] = (),
     ) -> None:
         self.scale = scale
         self.x_label = x_label
         xs = [x for line in series for x in line.x]
         ys = [*also, *(edge for line in series for pair in line.edges for edge in pair)]
-        self.x = min(xs), max(max(xs), min(xs) + 1)
+        self.names = names
+        self.x = (-0.25, len(names) - 0.75) if names else (min(xs), max(max(xs), min(xs) + 1))
         self.y = _log_ticks(min(ys), max(ys)) if scale == "log" else ticks(min(ys), max(ys))
-        names = [x_label, *(line.name for line in series if not line.dashed)]
-        self.right = WIDTH - 16 - 6.4 * max(map(len, names))
+        at_right = [x_label, *(line.name for line in series if not line.dashed)]
+        self.right = WIDTH - 16 - 6.4 * max(map(len, at_right))
 
     def x_at(self, value: float) -> float:
         """Return the horizontal position of a value in the drawing."""
@@ -207,8 +214,8 @@ def _grid(axes: Axes) -> list[Markup]:
     low, high = axes.x
     below = _BOTTOM + 16
     inside = [value for value in ticks(low, high, 5) if low <= value <= high and value == int(value)]
-    for value in inside:
-        parts.append(element("text", "tick", f"{value:g}", x=axes.x_at(value), y=below, text_anchor="middle"))
+    for value, name in list(enumerate(axes.names)) or [(value, f"{value:g}") for value in inside]:
+        parts.append(element("text", "tick", name, x=axes.x_at(value), y=below, text_anchor="middle"))
     after = axes.right + max(12.0, 4 + 4 * len(f"{max(inside, default=0):g}"))
     return [*parts, element("text", "tick", axes.x_label, x=after, y=below, text_anchor="start")]
 

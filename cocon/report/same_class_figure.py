@@ -4,8 +4,6 @@ Bringing videos of one class together raises the share; pushing them apart, as f
 Read from the logs: ``neighbours/<view>`` of the probe (:mod:`cocon.training.probe`).
 """
 
-import re
-import textwrap
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -15,14 +13,16 @@ from statistics import mean, stdev
 from markupsafe import Markup
 
 from cocon.errors import ConfigError, DatasetError
-from cocon.evaluation.accuracy_table import ordered, rank
+from cocon.evaluation.accuracy_table import grouped, ordered, rank
 from cocon.evaluation.training_notes import read_lines
 from cocon.files import write_text
 from cocon.files.checked import number, reading
 from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
-from cocon.report.charts import HEIGHT, WIDTH, Axes, Series, element, plot
+from cocon.report import panel_figure
+from cocon.report.charts import Axes, Series
+from cocon.report.panel_figure import Panel
 from cocon.report.pictures import spaced
-from cocon.report.style import asset, colour_of, light_colours, mark_of
+from cocon.report.style import colour_of, mark_of
 from cocon.text.terminal import printable
 
 _MEASURE = "neighbours/"
@@ -147,13 +147,6 @@ def _mean(pretraining: str, view: str, runs: Sequence[Mapping[int, tuple[int, fl
 
 _TITLE = "Same class among the 5 nearest videos"
 _SHOWN = 40  # points of a line, so that the file stays small
-_COLUMNS = 2
-_MARGIN = 16.0
-_TITLE_HEIGHT = 44.0
-_VIEW_TITLE_HEIGHT = 22.0
-_GAP = 14.0
-_LINE_HEIGHT = 17.0
-_LETTER_WIDTH = 6.8  # width of a letter, where letters are wide
 
 
 def write_figure(path: Path, logs: Iterable[Path]) -> list[Curve]:
@@ -177,32 +170,12 @@ def figure(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Markup:
     """
     chances = [chance for log in logs for chance in log.chance]
     chance = mean(chances) if chances else None
-    views = list(dict.fromkeys(curve.view for curve in curves))
-    columns = max(1, min(_COLUMNS, len(views)))
-    rows = -(-len(views) // columns)
-    width = 2 * _MARGIN + WIDTH * columns
-    row_height = _VIEW_TITLE_HEIGHT + HEIGHT + _GAP
-    letters = int(WIDTH * columns / _LETTER_WIDTH)
-    about = textwrap.wrap(_about(curves, chance), letters)
-    notes = [line for note in _unmeasured(logs) for line in textwrap.wrap(note, letters)]
-    head = _TITLE_HEIGHT + _LINE_HEIGHT * len(about)
-    parts = [_text("title", _MARGIN, 28, _TITLE), *_lines(about, _TITLE_HEIGHT + 3)]
+    panels = []
     if curves:
         axes = Axes(list(map(_series, curves)), "percent", "step", [chance] if chance else [])
-    for place, view in enumerate(views):
-        left = _MARGIN + WIDTH * (place % columns)
-        top = head + row_height * (place // columns)
-        panel = plot([_series(curve) for curve in curves if curve.view == view], axes, chance)
-        parts.append(_text("view", left, top + 14, view))
-        parts.append(element("g", "", panel, transform=f"translate({left:g} {top + _VIEW_TITLE_HEIGHT:g})"))
-    bottom = head + row_height * rows
-    parts += _lines(notes, bottom + 4)
-    height = bottom + _LINE_HEIGHT * len(notes)
-    return Markup(
-        '<svg xmlns="http://www.w3.org/2000/svg" width="{0:g}" height="{1:g}" viewBox="0 0 {0:g} {1:g}" '
-        'role="img" aria-label="{2}"><style>{3}</style>'
-        '<rect class="paper" width="{0:g}" height="{1:g}"/>{4}</svg>'
-    ).format(width, height, _TITLE, Markup(_style(curves)), Markup("\n").join(parts))
+        for view, of_view in grouped(curves, lambda curve: curve.view).items():
+            panels.append(Panel(view, list(map(_series, of_view)), axes, chance))
+    return panel_figure.figure(_TITLE, _about(curves, chance), panels, notes=_unmeasured(logs))
 
 
 def _unmeasured(logs: Sequence[TrainingLog]) -> list[str]:
@@ -244,20 +217,3 @@ def _series(curve: Curve) -> Series:
     name = "" if curve.pretraining == STAGE1 else printable(curve.pretraining)
     steps, means, sds = (spaced(values, _SHOWN) for values in (curve.steps, curve.means, curve.sds))
     return Series(name, steps, means, style, around=sds, marker=path)
-
-
-def _style(curves: Sequence[Curve]) -> str:
-    """Return the style sheet with the report's light colours written out, since viewers lack variables."""
-    colours = light_colours()
-    used = dict.fromkeys(colour_of(curve.pretraining) for curve in curves)
-    sheet = asset("figure.css")
-    sheet += "".join(f".of-{name} {{ color: var(--{name}); }}\n" for name in used)
-    return re.sub(r"var\(--([\w-]+)\)", lambda match: colours[match[1]], sheet)
-
-
-def _lines(lines: Sequence[str], top: float) -> list[Markup]:
-    return [_text("note", _MARGIN, top + _LINE_HEIGHT * row, line) for row, line in enumerate(lines)]
-
-
-def _text(kind: str, x: float, y: float, text: str) -> Markup:
-    return element("text", kind, printable(text), x=f"{x:g}", y=f"{y:g}")

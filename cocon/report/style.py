@@ -42,6 +42,11 @@ def colour_of(pretraining: str) -> str:
     return f"class-{1 + others.index(pretraining) % _CLASSES}" if pretraining in others else "quiet"
 
 
+def numbered_look(number: int) -> tuple[str, str]:
+    """Return the CSS class and the path of the mark for a figure's first, second or further line."""
+    return f"of-class-{number % (_CLASSES + 1)}", _SHAPES[number % len(_SHAPES)]
+
+
 def line_style(name: str, views: Sequence[str]) -> str:
     """Return the CSS class of the line of a view or of a pair such as ``rgb-flow``, or else plain ink."""
     if name in views:

@@ -1,4 +1,4 @@
-"""Writes tables of results as LaTeX, which needs only the package booktabs."""
+"""Writes tables of results as LaTeX, which needs only the packages booktabs and graphicx."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -37,7 +37,7 @@ def as_latex(tables: Sequence[Table], setting: str, notes: Sequence[str]) -> str
         setting: sentences for every caption.
         notes: what an author should know; they become comments.
     """
-    comments = [r"Needs \usepackage{booktabs}.", *notes]
+    comments = [r"Needs \usepackage{booktabs,graphicx}.", *notes]
     head = "\n".join(f"% {' '.join(comment.split())}" for comment in comments)
     return "\n\n".join([head, *("\n".join(_float(table, setting)) for table in tables)]) + "\n"
 
@@ -45,10 +45,11 @@ def as_latex(tables: Sequence[Table], setting: str, notes: Sequence[str]) -> str
 def _float(table: Table, setting: str) -> Iterator[str]:
     label = re.sub(r"[^A-Za-z0-9.:=+]+", "-", table.key)
     yield r"\begin{table}[htbp]"
-    yield r"\centering\small"
+    yield r"\centering\small\setlength{\tabcolsep}{4pt}"
     yield rf"\caption{{{escaped(table.caption(setting))}}}"
-    yield rf"\label{{tab:{label}}}"
-    yield rf"\begin{{tabular}}{{{'l' * len(table.label_columns)}{'r' * len(table.columns)}}}"
+    yield rf"\label{{tab:{label}}}\smallskip"
+    yield r"\resizebox{\ifdim\width>\linewidth\linewidth\else\width\fi}{!}{% shrinks it if it is too wide"
+    yield rf"\begin{{tabular}}{{{'l' * len(table.label_columns)}{'c' * len(table.columns)}}}"
     yield r"\toprule"
     yield _line([escaped(heading) for heading in (*table.label_columns, *table.columns)])
     yield r"\midrule"
@@ -62,7 +63,7 @@ def _float(table: Table, setting: str) -> Iterator[str]:
     for row in table.baselines:
         yield from _lines_of(row)
     yield r"\bottomrule"
-    yield r"\end{tabular}"
+    yield r"\end{tabular}}"
     yield r"\end{table}"
 
 

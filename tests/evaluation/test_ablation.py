@@ -1,3 +1,4 @@
+import json
 from collections.abc import Callable
 from itertools import product
 from pathlib import Path
@@ -113,13 +114,27 @@ def test_the_table_has_the_warnings_of_its_trainings_its_settings_and_its_versio
     write_text(Path("pretrain/stage1/rgb.log.jsonl"), '{"findings": ["L_cpc ends at chance"]}\n')
     logs = ["{seed1/,}pretrain/{cpc,random}/log.jsonl", "pretrain/stage1/rgb.log.jsonl"]
     assert tables(ALL, "--logs", *logs, "--settings", '{"seed": 7}')[-2:] == [
-        "Warning: seed1/pretrain/cpc: different videos look alike",
-        "Warning: pretrain/stage1/rgb: L_cpc ends at chance",
+        "Warning: stage1 rgb: L_cpc ends at chance",
+        "Warning: cpc: different videos look alike",
     ]
     document = read_json(Path("a.json"))
     assert (document["settings"], document["versions"]["cocon"]) == ({"seed": 7}, __version__)
     origins = {(row["version"], row["settings"]) for row in read_csv(Path("a.csv"))}
     assert origins == {(__version__, document["settings_fingerprint"])}
+
+
+def test_a_warning_of_many_runs_is_said_once(tables: Tables) -> None:
+    for seed, name in product((0, 1), ("cpc", "cocon")):
+        findings = [
+            f"L_cpc ends at {seed}.5",
+            *(["rgb has collapsed"] if (seed, name) == (1, "cocon") else []),
+        ]
+        write_text(Path(f"seed{seed}/pretrain/{name}/log.jsonl"), json.dumps({"findings": findings}))
+    lines = tables(ALL, "--logs", "seed{0,1}/pretrain/{cpc,cocon}/log.jsonl")
+    assert [line for line in lines if line.startswith("Warning")] == [
+        "Warning: cpc: L_cpc ends at 0.5 (likewise in 3 more runs, of cpc, cocon)",
+        "Warning: cocon: rgb has collapsed",
+    ]
 
 
 def test_two_test_groups_are_among_the_warnings(tables: Tables) -> None:
@@ -132,13 +147,13 @@ def test_two_test_groups_are_among_the_warnings(tables: Tables) -> None:
     assert last_line == f"Warning: {warning}"
 
 
-def test_every_row_is_compared_with_random_cmc_and_cpc(tables: Tables) -> None:
+def test_every_row_is_compared_with_random_cmc_cpc_and_cocon(tables: Tables) -> None:
     videos = [Video(name, Path(name), "x", f"person{n % 5}", {"1": "test"}) for n, name in enumerate(VIDEOS)]
     write_manifest(Path("manifest.csv"), videos)
     lines = tables(ALL, "--manifest", "manifest.csv")
     comparisons = {(name, one.reference): one for name, cell in cells().items() for one in cell.comparisons}
     assert set(comparisons) == {
-        (name, other) for name in RIGHT for other in {"random", "cmc", "cpc"} - {name}
+        (name, other) for name in RIGHT for other in {"random", "cmc", "cpc", "cocon"} - {name}
     }
     same, better = comparisons["cpc", "random"], comparisons["cocon", "random"]
     assert (same.difference, same.low, same.p, same.clear) == (0, -same.high, 1, False)

@@ -28,11 +28,11 @@ TABLE = Table(
 
 def test_latex_escapes_all_text() -> None:
     lines = as_latex([TABLE], f"Tested on {NAME}.", ["one\n\\input{two}"]).splitlines()
-    assert lines[:3] == [r"% Needs \usepackage{booktabs}.", r"% one \input{two}", ""]
+    assert lines[:3] == [r"% Needs \usepackage{booktabs,graphicx}.", r"% one \input{two}", ""]
     assert r"R\&D\_50\% & 1 & 57.8\,{\scriptsize$\pm1.2$} & -- \\" in lines
     assert r"pretraining & loss\_weight & rgb & my\_view \\" in lines
     assert r" &  & {\scriptsize$[-5.0, -1.0]$} &  \\" in lines
-    assert r"\label{tab:R-D-50-:linear}" in lines
+    assert r"\label{tab:R-D-50-:linear}\smallskip" in lines
     assert escaped(SPECIAL) == (
         r"{[}\#1] {*}\$x\textasciicircum{}2\textasciitilde{}\{y\}\textbackslash{}z "
         r"\textless{}a\textbar{}b\textgreater{} c-{}-d"
@@ -58,7 +58,7 @@ def test_markdown_escapes_all_text() -> None:
 def test_the_compiled_table_shows_its_names_as_they_are(tmp_path: Path) -> None:
     (tmp_path / "table.tex").write_text(as_latex([TABLE], f"Tested on {NAME}.", [SPECIAL]), encoding="utf-8")
     # In the default encoding an underscore is drawn as a rule, which is no text.
-    preamble = r"\documentclass{article}\usepackage{booktabs}\usepackage[T1]{fontenc}\usepackage{lmodern}"
+    preamble = r"\documentclass{article}\usepackage{booktabs,graphicx,lmodern}\usepackage[T1]{fontenc}"
     (tmp_path / "paper.tex").write_text(preamble + r"\begin{document}\input{table}\end{document}")
     subprocess.run(
         ["pdflatex", "-halt-on-error", "paper"], cwd=tmp_path, check=True, stdin=subprocess.DEVNULL

@@ -127,6 +127,8 @@ rule compare:
             category="Accuracy",
             labels={"ablation": "{ablation}"},
         ),
+        latex=f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.tex",
+        markdown=f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.md",
     log:
         f"{RESULTS}/{{dataset}}/logs/ablation_{{ablation}}.log",
     benchmark:
@@ -142,8 +144,38 @@ rule compare:
         "Comparing the pretrainings of the ablation {wildcards.ablation}"
     shell:
         "cocon ablation {params.options:q} --manifest {input.manifest:q} --output {output.json:q}"
-        " --csv {output.table:q} > {log:q} 2>&1"
+        " --csv {output.table:q} --latex {output.latex:q} --markdown {output.markdown:q} > {log:q} 2>&1"
         f" && {SHOW} {{log:q}} && {{params.record}}"
+
+
+rule figure:
+    input:
+        table=input_of(ablations.figure, "table"),  # ablation_{ablation}.json
+        changed=rerun_marker(ablations.figure),
+    output:
+        report(
+            f"{RESULTS}/{{dataset}}/ablation_{{ablation}}.{{kind}}.svg",
+            caption="../report/figure.rst",
+            category="Accuracy",
+            labels={"ablation": "{ablation}, {kind}"},
+        ),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/figure_{{ablation}}.{{kind}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/figure_{{ablation}}.{{kind}}.tsv"
+    wildcard_constraints:
+        dataset=values.datasets_of(CONFIG, CONFIG.ablations),
+        ablation=values.any_of(CONFIG.ablations),
+        kind=r"[^/]+",
+    resources:
+        **growing(mem_mb=1000, runtime=10),
+    params:
+        record=record_of(ablations.figure),
+    message:
+        "Drawing the figure {wildcards.kind} of the ablation {wildcards.ablation}"
+    shell:
+        "cocon curves --ablation {input.table:q} --figure {wildcards.kind} --output {output:q}"
+        " > {log:q} 2>&1 && {params.record}"
 
 
 rule curves:
@@ -163,6 +195,7 @@ rule curves:
         f"{RESULTS}/{{dataset}}/benchmarks/curves_{{ablation}}.tsv"
     wildcard_constraints:
         dataset=values.datasets_of(CONFIG, ablations.with_curves(CONFIG)),
+        ablation=values.any_of(ablations.with_curves(CONFIG)),
     resources:
         **growing(mem_mb=1000, runtime=10),
     params:

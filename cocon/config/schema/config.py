@@ -116,6 +116,11 @@ class Ablation(Section):
         "labels (training labels per class, their share such as 10%, or all); with several keys, all "
         "combinations",
     )
+    references: tuple[str, ...] = Field(
+        (),
+        description="what the rows get paired differences to, named as in the table: pretrainings, variants "
+        "such as labels=all, or single rows; empty: the first variant, random, cmc, cpc and cocon",
+    )
 
     @field_validator("sweep")
     @classmethod

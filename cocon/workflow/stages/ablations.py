@@ -13,16 +13,17 @@ from cocon.config.kept import as_kept
 from cocon.config.keys_read import Document, values_of
 from cocon.config.schema import Config
 from cocon.config.schema.config import SWEPT_LABELS, SWEPT_VIEWS
-from cocon.config.sweeps import grid, variant_label, variant_name
+from cocon.config.sweeps import as_texts, fault_of_references, grid, numeric_key, variant_label, variant_name
 from cocon.datasets.manifest import TEST
 from cocon.errors import ConfigError
+from cocon.evaluation.ablation_trainings import TRAINING_FIGURE
 from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1, without_checkpoints
 from cocon.registry.views import ENSEMBLE
 from cocon.text.brace_paths import expanded, one_of, packed
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
-from cocon.workflow.stages.checkpoints import check_checkpoints
+from cocon.workflow.stages.checkpoints import check_checkpoints, imported_for
 from cocon.workflow.stages.encoders import with_training_views
 from cocon.workflow.stages.evaluated import (
     Cell,
@@ -113,11 +114,13 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         check_some_unseen(project, dataset, split)
     files_by_label = {}
     cells: set[Cell] = set()
+    imported: set[str] = set()
     for changes in grid(section):
         variant = variant_name(dataset, changes)
         its_cells = _cells(project, ablation, variant)
         files_by_label[variant_label(changes)] = _compared_files(project, variant, its_cells)
         cells.update(its_cells)
+        imported.update(imported_for(project, variant, its_cells))
     inputs: dict[str, list[str]] = {}
     for kind in ("metrics", "scores", "relations", "neighbours"):
         inputs[kind] = sorted({file for files in files_by_label.values() for file in files[kind]})
@@ -127,13 +130,17 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
     depends: Document = {"version": STAGES["ablation"], "metrics": sorted(cell.name for cell in cells)}
     # Under a section of the recipe, so that it also differs from a record that lacks the key.
     depends["evaluation"] = {"sweep": json.dumps(section.sweep) if section.sweep else None}
+    depends["evaluation"]["references"] = list(section.references) or None
     options: Document
     if section.sweep:
         _check_that_keys_are_read(project, ablation, files_by_label)
-        variants = [{"label": label, **_patterns(files)} for label, files in files_by_label.items()]
+        variants = []
+        for changes, (label, files) in zip(grid(section), files_by_label.items(), strict=True):
+            logs = packed(_logs(project, ablation, variant_name(dataset, changes)))
+            variants.append({"label": label, "values": as_texts(changes), "logs": logs, **_patterns(files)})
         options = {"sweep": {"variants": variants}}
     else:
-        options = _patterns(inputs)
+        options = {**_patterns(inputs), "logs": packed(_logs(project, ablation, dataset))}
     job = project.job(
         f"{paths.dataset(dataset)}/ablation_{ablation}.json",
         f"ablation {ablation}",
@@ -142,7 +149,8 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         **options,
         sizes=inputs.get("sizes"),
         **seen_options(project, dataset, sorted(cells)),
-        logs=packed(_logs(project, ablation)),
+        imported=sorted(imported),
+        references=list(section.references),
         settings=_settings(project.config, ablation),
     )
     return _without_copies(project, dataset, job)
@@ -156,19 +164,12 @@ def _without_copies(project: Project, dataset: str, job: Job) -> Job:
     return job.extended({"copies": [file]}, audit=file)
 
 
-def _logs(project: Project, ablation: str) -> list[str]:
-    """Return the logs of all trainings behind an ablation. Untrained encoders have a path, but no file."""
-    config = project.config
-    section = config.ablations[ablation]
-    logs = set()
-    for changes in grid(section):
-        variant = variant_name(section.dataset, changes)
-        compared = _compared_encoders(project, ablation, variant)
-        source = config.trained_on(variant)
-        views = config.encoded_views_of(source, in_training=True)
-        for (run, name), view in product(with_starts(project.paths, source, compared), views):
-            logs.add(project.paths.log(source, run, name, view))
-    return sorted(logs)
+def _logs(project: Project, ablation: str, variant: str) -> list[str]:
+    """Return the logs of all trainings behind a variant. Untrained encoders have a path, but no file."""
+    source = project.config.trained_on(variant)
+    encoders = with_starts(project.paths, source, _compared_encoders(project, ablation, variant))
+    views = project.config.encoded_views_of(source, in_training=True)
+    return sorted({project.paths.log(source, *encoder, view) for encoder, view in product(encoders, views)})
 
 
 def _settings(config: Config, ablation: str) -> Document:
@@ -292,8 +293,25 @@ def with_curves(config: Config) -> list[str]:
     return trained if config.jobs.pretrain_stage2.probes_on_request else []
 
 
+def figure(project: Project, dataset: str, ablation: str, kind: str) -> Job:
+    """Return the job that draws one of :func:`figures_of` from the table, which has all that it shows."""
+    stem = f"{project.paths.dataset(dataset)}/ablation_{ablation}"
+    depends = {"version": STAGES["curves"]}
+    return project.job(f"{stem}.{kind}.svg", f"figure of {ablation}", {"table": f"{stem}.json"}, depends)
+
+
+def figures_of(config: Config, ablation: str) -> list[str]:
+    """Return an ablation's figures: that of its trainings, and one per protocol if it sweeps a number."""
+    section = config.ablations[ablation]
+    is_trained = any(name == STAGE1 or name in PRESETS for name in section.pretrainings)
+    return [
+        *([TRAINING_FIGURE] if is_trained else []),
+        *(section.protocols if numeric_key(section.sweep) else ()),
+    ]
+
+
 def target(project: Project, ablation: str) -> list[str]:
-    """Return the files of ``ablation_<name>``: the table, any plot, and the encoders of training views."""
+    """Return the files of ``ablation_<name>``: tables, figures, and the encoders of training views."""
     section = project.config.ablations[ablation]
     check_has_encoders(project.config, section.dataset, "compare")
     if project.config.datasets[section.dataset].is_multi_label:
@@ -302,7 +320,14 @@ def target(project: Project, ablation: str) -> list[str]:
         )
     check_checkpoints(project, section.dataset, section.pretrainings)
     folder = project.paths.dataset(section.dataset)
-    kinds = ["json", "csv"]
+    rows = [
+        (pretraining, variant_label(changes))
+        for changes in grid(section)
+        for pretraining in _pretrainings(project.config, ablation, variant_name(section.dataset, changes))
+    ]
+    if fault := fault_of_references(section.references, rows):
+        raise ConfigError(f"ablations.{ablation}.references: {fault}")
+    kinds = ["json", "csv", "tex", "md", *(f"{name}.svg" for name in figures_of(project.config, ablation))]
     if ablation in with_curves(project.config):
         kinds.append("svg")
     files = [f"{folder}/ablation_{ablation}.{kind}" for kind in kinds]
@@ -319,20 +344,22 @@ def _compared_encoders(project: Project, ablation: str, variant: str) -> list[tu
 
 
 def _pretrainings(config: Config, ablation: str, variant: str) -> list[str]:
-    """Return the pretrainings of a variant. A swept set of one view lacks those that compare views.
+    """Return the rows of a variant. A swept set of views lacks those that need other views.
 
     Raises:
         ConfigError: none is left.
     """
     names = list(config.ablations[ablation].pretrainings)
-    views = config.encoded_views_of(config.trained_on(variant), in_training=True)
-    if not config.swept(variant, SWEPT_VIEWS) or len(views) > 1:
+    if not config.swept(variant, SWEPT_VIEWS):
         return names
-    possible = [name for name in names if not (name in PRESETS and PRESETS[name].needs_two_views)]
+    views = config.encoded_views_of(config.trained_on(variant), in_training=True)
+    possible = [name for name in names if config.evaluated_views_of(variant, name)]
+    if len(views) == 1:
+        possible = [name for name in possible if not (name in PRESETS and PRESETS[name].needs_two_views)]
     if not possible:
         raise ConfigError(
-            f"ablations.{ablation}.sweep.views: {names[0]} needs two views, not {views[0]} alone",
-            "add a pretraining that needs only one view, such as cpc or nce, or leave this set out",
+            f"ablations.{ablation}.sweep.views: {names[0]} needs other views than {'+'.join(views)}",
+            "add a pretraining that trains each view alone, such as cpc or nce, or leave this set out",
         )
     return possible
 

@@ -101,6 +101,20 @@ def test_what_draws_the_figure_again(project: Workflow, path: str, value: Any, p
     assert {rule: plan[rule] for rule in of_interest if rule in plan} == planned
 
 
+@pytest.mark.parametrize(
+    ("keys", "figures"),
+    [
+        ({"jobs.pretrain_stage2.probe_every": 0}, ["training"]),
+        ({"ablations.few.pretrainings": ["random"]}, []),
+        ({"ablations.few.sweep": {"labels": [1, "all"]}}, ["training", "linear"]),
+        ({"ablations.few.sweep": {"pretraining.loss.margin": ["1e-1", 0.5]}}, ["training", "linear"]),
+        ({"ablations.few.sweep": {"pretraining.loss.centred": [False, True]}}, ["training"]),
+    ],
+)
+def test_trainings_and_swept_numbers_are_drawn(keys: dict[str, Any], figures: list[str]) -> None:
+    assert ablations.figures_of(Config.model_validate(with_keys(DOCUMENT, keys)), "few") == figures
+
+
 def test_of_trainings_that_are_there_only_the_figure_is_made(project: Workflow) -> None:
     """As when probe_every is set after the trainings."""
     project.configure(DOCUMENT)

@@ -142,8 +142,30 @@ def test_a_set_of_one_view_has_the_pretrainings_that_need_no_other() -> None:
     metrics = ablations.compare(four_views(sweep), "ours", "a").inputs["metrics"]
     assert sum("/cmc/rgb/" in path for path in metrics) == 1
     assert sum("/cocon/rgb/" in path for path in metrics) == 2
-    with pytest.raises(ConfigError, match="cmc needs two views, not rgb alone"):
+    with pytest.raises(ConfigError, match="cmc needs other views than rgb"):
         ablations.compare(four_views(sweep, {"ablations.a.pretrainings": ["cmc"]}), "ours", "a")
+
+
+def test_a_checkpoint_has_rows_in_the_sets_with_its_view() -> None:
+    sweep = {"views": [["rgb", "flow"], ["rgb", "pose"], ["flow", "pose"]], "labels": [1]}
+    keys = {
+        "datasets.ours.checkpoints.theirs.rgb.file": "a.pth",
+        "ablations.a.pretrainings": ["theirs", "cpc"],
+    }
+    job = ablations.compare(four_views(sweep, keys), "ours", "a")
+    (metrics,) = [path for path in job.inputs["metrics"] if "/theirs/" in path]
+    assert (
+        metrics == f"results/{variant_name('ours', {'labels': '1'})}/evaluation/theirs/rgb/linear_split1.json"
+    )
+    assert "results/ours/imported/theirs/rgb.safetensors" in job.options
+
+
+def test_references_must_be_in_the_table() -> None:
+    sweep = {"labels": [1, "all"]}
+    project = four_views(sweep, {"ablations.a.references": ["cmc", "labels=all", "cpc labels=1"]})
+    assert "results/ours/ablation_a.linear.svg" in ablations.target(project, "a")
+    with pytest.raises(ConfigError, match="references: the table has no 'labels=3'"):
+        ablations.target(four_views(sweep, {"ablations.a.references": ["labels=3"]}), "a")
 
 
 def test_a_data_set_adds_a_view_to_the_shards_of_its_base() -> None:
