@@ -348,6 +348,7 @@ def test_ablations(two_videos) -> None:
         "frame_size": 1,
         "copies": 1,
         "compare": 1,
+        "figure": 1,
         "ablation_few": 1,
     }
     # The first seed is the configuration's, in the usual place; cmc does not start from L_cpc.
