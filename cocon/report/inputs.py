@@ -148,7 +148,7 @@ class Inputs:
         self.has_videos = not self.views or any(view_named(view).is_picture for view in self.views)
         self.noun = "video" if self.has_videos else "clip"
         self.pretrainings = ordered("pretraining", (row.task.pretraining for row in self.summary.results))
-        self.pretraining = pretraining or main_of(self.pretrainings)
+        self.pretraining = pretraining or main_of(self.summary.pretrainings)
         self._rows = [row for row in self.summary.results if row.task.pretraining == self.pretraining]
         shown = ordered("view", (row.task.view for row in self._rows))
         # An observed view without a row is a training view too.

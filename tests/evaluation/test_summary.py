@@ -419,3 +419,14 @@ def test_an_encoder_that_began_with_labels_is_named(capsys: pytest.CaptureFixtur
     for network, named in (("{}", False), ('{"weights": "kinetics400"}', True)):
         save_file({}, "pretrain/cocon/rgb.safetensors", {"cocon": f'{{"network": {network}}}'})
         assert ("trained with the labels of" in printed(capsys, "--encoders", "pretrain")) == named
+
+
+def test_a_checkpoint_is_noted_and_is_never_the_headline(capsys: pytest.CaptureFixture[str]) -> None:
+    results = [
+        _result("random", "rgb", "linear", 0.25),
+        _result("dpc", "rgb", "linear", 0.5),
+        _result("cocon", "rgb", "finetune", 0.75),
+    ]
+    text = printed(capsys, "--imported", "imported/dpc/rgb.safetensors", results=results)
+    assert "rgb, pretraining random: 25.0 %" in text
+    assert "dpc was trained elsewhere, and may have seen the test videos." in text
