@@ -4,7 +4,9 @@ A protocol scores all test clips. Tables, intervals, comparisons and reports rea
 :class:`ScoreFile`, so they all leave out the same clips. :mod:`cocon.datasets.seen` tells which.
 """
 
+import os
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import groupby
 from pathlib import Path
@@ -14,10 +16,11 @@ import numpy as np
 
 from cocon.datasets.labelled_split import Split
 from cocon.datasets.manifest import Video, in_order
-from cocon.errors import ConfigError, DatasetError
+from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.evaluation.intervals import interval_of
 from cocon.evaluation.metrics import Result, Tradeoff, mean_class_accuracy
 from cocon.evaluation.scores import answers_of_rival, groups_of, hits_in, read_scores
+from cocon.files import write_json
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
 
@@ -45,11 +48,11 @@ class ScoreFile(NamedTuple):
 
     def result(self, stored: Result) -> Result | None:
         """Return a row with the figures of the clips that count, or None if there are none."""
-        if not self.left_out:
+        if not (self.left_out or stored.left_out):
             return stored
         arrays = self.read()
         ids = arrays["ids"].tolist()
-        if len(ids) == stored.n:
+        if len(ids) == stored.n and not stored.left_out:
             return stored
         if not ids:
             return None
@@ -62,7 +65,7 @@ class ScoreFile(NamedTuple):
             groups=interval.groups,
             coverage=len(ids) / int(arrays["listed"]),
             n=len(ids),
-            left_out=stored.n - len(ids),
+            left_out=stored.n + (stored.left_out or 0) - len(ids) or None,
             chance=float(arrays["chance"]),
             recall={k: float(hits_in(arrays, k).mean()) for k in stored.recall},
             mean_class=mean_class_accuracy(arrays["labels"], hits_N),
@@ -116,10 +119,15 @@ class Gate:
     def results(self, stored: Mapping[Path, Result]) -> dict[Path, Result]:
         """Return the rows in some files of metrics as they count, without those of which nothing is left.
 
+        A file that counts other clips gets its new row, so that it does not contradict the tables.
+
         Raises:
             DatasetError: scores that are needed for that are missing or damaged.
         """
         rows = {path: self.scores(path, row.task.split).result(row) for path, row in stored.items()}
+        for path, row in rows.items():
+            if row and row.left_out and row.row() != stored[path].row():
+                _correct(path, row)
         return {path: row for path, row in rows.items() if row}
 
     def split(self, split: Split) -> Split:
@@ -147,6 +155,14 @@ class Gate:
             f"Left out of all figures: {counted(len(clips), 'test clip')} that the training has seen, "
             f"if only as a copy or in a shared file: {printable(listed(clips, 3))}."
         )
+
+
+def _correct(path: Path, row: Result) -> None:
+    """Replace a file of metrics. It keeps its time, since whatever reads it passes the gate again."""
+    with suppress(CoConError, OSError):  # results may be read-only
+        state = path.stat()
+        write_json(path, row.row())
+        os.utime(path, ns=(state.st_atime_ns, state.st_mtime_ns))
 
 
 def row_numbers(ids: Collection[str], manifest: Sequence[Video]) -> str:

@@ -91,6 +91,22 @@ def test_tables_are_those_of_the_other_clips(
     assert "left_out" in (tmp_path / "all/table.csv").read_text()
 
 
+def test_the_files_of_rows_agree_with_the_table_whatever_was_left_out_before(tmp_path: Path) -> None:
+    files = write_scores(tmp_path, VIDEOS)
+    times = [file.stat().st_mtime_ns for file in files]
+    whole = table("summary", files)["rows"]
+    for seen in (SEEN, {"03", "04", "05", "06", "08"}):
+        options = "--leave-out", json.dumps({"1": row_numbers(seen, VIDEOS)})
+        rows = table("summary", files, *options)["rows"]
+        assert rows == table("summary", write_scores(tmp_path / min(seen), VIDEOS), *options)["rows"]
+        stored = [json.loads(file.read_text()) for file in files]
+        assert sorted((row["top1"], row["n"], row["left_out"]) for row in stored) == sorted(
+            (row["top1"], 15, 5) for row in rows
+        )
+    assert table("summary", files)["rows"] == whole
+    assert [file.stat().st_mtime_ns for file in files] == times
+
+
 def test_an_ablation_averages_seen_splits_only_by_the_papers_convention(tmp_path: Path) -> None:
     first, second = (write_scores(tmp_path, VIDEOS, split) for split in "12")
     cells = table("ablation", [*first, *second], "--seen", '{"2": [20, 20]}')["cells"]
