@@ -763,10 +763,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
     def _learned_among(self, videos: Sequence[Video]) -> list[bool] | None:
         """Return whether the model has learned each video; None, with a warning, if it cannot tell."""
-        learned = self._model.learned
-        warn_if_unknown(learned)
+        warn_if_unknown(self._model.learned)
         with own_files(videos):
-            return learned.among(videos) if learned else None
+            return self._model.learned_among(videos)
 
     def _machine(self, interpreters: Mapping[str, Path]) -> Machine:
         """Return the device, threads and interpreters to use; the estimator's own take precedence."""

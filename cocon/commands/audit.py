@@ -52,7 +52,7 @@ def run(args: argparse.Namespace) -> None:
     shards = open_view(args.shards, args.view, args.shard_count)
     shards.check_videos(videos)
     splits = [labelled_split(videos, name, need_test=False) for name in args.splits]
-    audit = Audit(find_duplicates(shards, [split for split in splits if split.test]))
+    audit = Audit(find_duplicates(shards, [split for split in splits if split.test], videos))
     for name, duplicates in audit.duplicates.items():
         copies = len(duplicates.copies)
         counts = f"{copies:,} are copies, {len(duplicates.same_scene):,} more may show the same scene"

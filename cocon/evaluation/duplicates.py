@@ -1,11 +1,13 @@
 """Finds test videos that are copies of training videos or show the same scene, in their stored frames."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache, partial
+from itertools import chain
 
 import numpy as np
 
 from cocon.datasets.labelled_split import Split
+from cocon.datasets.manifest import TRAIN, Video, videos_of
 from cocon.datasets.own.copies import FRAMES, SKETCH_FRAMES, find_copies, signature, sketch
 from cocon.datasets.own.scenes import colour_histogram
 from cocon.evaluation.audit import MOST_SCENES, Duplicates
@@ -42,9 +44,12 @@ def spaced_frames(shards: ShardSet, video: str) -> np.ndarray:
     return shards.read(video, np.linspace(0, last, SKETCH_FRAMES).round())
 
 
-def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Duplicates]:
+def find_duplicates(
+    shards: ShardSet, splits: Sequence[Split], manifest: Sequence[Video] = ()
+) -> dict[str, Duplicates]:
     """Return the duplicates between labelled training and test videos, by the name of the split.
 
+    Copies are also looked for among the unlabelled training videos of the ``manifest``: encoders see them.
     Eight frames are read of every video, and up to 100 of the candidates for copies. Scenes are compared in
     rgb only, among at most ``MOST_SCENES`` videos. In another view, videos without any motion are left out,
     because all empty ones are equal. Tracks and sensors are copies if all their samples are equal.
@@ -52,13 +57,23 @@ def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Dupl
     Raises:
         ShardError: A frame is damaged.
     """
+    trained = {
+        split.name: [
+            *split.train,
+            *(video.id for video in videos_of(manifest, split.name, TRAIN) if not video.label),
+        ]
+        for split in splits
+    }
     if view_named(shards.view).is_observed:
-        return {split.name: Duplicates(_equal_signals(shards, split)) for split in splits}
+        return {
+            split.name: Duplicates(_equal_signals(shards, trained[split.name], split.test))
+            for split in splits
+        }
     sketches = {}
     histograms = {}
     listed = list(dict.fromkeys(video for split in splits for video in (*split.train, *split.test)))
     sample = {listed[row] for row in np.random.default_rng(0).permutation(len(listed))[:MOST_SCENES]}
-    for video in listed:
+    for video in dict.fromkeys(chain(listed, *trained.values())):
         info = shards.videos.get(video)
         if info and info.usable:
             frames_THWC = spaced_frames(shards, video)
@@ -71,7 +86,7 @@ def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Dupl
     duplicates = {}
     for split in splits:
         test = _Signatures(shards, [video for video in split.test if video in sketches])
-        train = _Signatures(shards, [video for video in split.train if video in sketches])
+        train = _Signatures(shards, [video for video in trained[split.name] if video in sketches])
         copies: dict[str, str] = {}
         for video, original, _ in sorted(find_copies(test, train, sketches), key=lambda pair: -pair[2]):
             copies.setdefault(video, original)
@@ -83,8 +98,8 @@ def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Dupl
     return duplicates
 
 
-def _equal_signals(shards: ShardSet, split: Split) -> dict[str, str]:
+def _equal_signals(shards: ShardSet, train: Iterable[str], test: Iterable[str]) -> dict[str, str]:
     """Return the training clip of each test clip that has the same samples."""
     contents = {clip: (row.crc32, row.frames) for clip, row in shards.videos.items()}
-    trained = {contents[clip]: clip for clip in split.train if clip in contents}
-    return {clip: trained[contents[clip]] for clip in split.test if contents.get(clip) in trained}
+    trained = {contents[clip]: clip for clip in train if clip in contents}
+    return {clip: trained[contents[clip]] for clip in test if contents.get(clip) in trained}

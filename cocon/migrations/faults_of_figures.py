@@ -8,6 +8,7 @@ import re
 from contextlib import suppress
 from typing import Any
 
+from cocon.datasets.manifest import TEST, TRAIN, read_manifest
 from cocon.errors import CoConError
 from cocon.evaluation.audit import read_audit
 from cocon.files.checked import read_object
@@ -66,6 +67,16 @@ def _counts_seen_time(result: StoredResult) -> bool:
     return False
 
 
+def _skipped_unlabelled_clips(result: StoredResult) -> bool:
+    """Return whether an audit has not compared its test clips with the unlabelled training clips."""
+    if result.name == "audit.json" and result.section.kind == "folder":
+        with suppress(CoConError):
+            videos = read_manifest(result.path.with_name("manifest.csv"))
+            has_test = any(video.label and TEST in video.splits.values() for video in videos)
+            return has_test and any(not video.label and TRAIN in video.splits.values() for video in videos)
+    return False
+
+
 def _counts_what_was_seen(result: StoredResult) -> bool:
     return _has_seen_splits(result) or _counts_copies(result) or _counts_seen_clips(result)
 
@@ -73,4 +84,5 @@ def _counts_what_was_seen(result: StoredResult) -> bool:
 CORRECTIONS = (
     Correction("0.20.0", "its figures counted test videos that the training has seen", _counts_what_was_seen),
     Correction("0.20.0", "its figures counted time that the encoders have seen", _counts_seen_time),
+    Correction("0.20.0", "it looked for no copies among the unlabelled clips", _skipped_unlabelled_clips),
 )

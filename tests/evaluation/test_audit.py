@@ -69,6 +69,14 @@ def test_copies_of_all_training_videos_leave_no_accuracy(
     assert page.rows()[0][0].startswith("<b>")
 
 
+def test_a_copy_of_an_unlabelled_training_clip_is_left_out(capsys: pytest.CaptureFixture[str]) -> None:
+    clips = {f"{n}": ("ab"[n % 2], "train" if n < 4 else "test", scene(n, n, 12)) for n in range(8)}
+    clips["backup"] = ("", "train", list(map(recoded, clips["6"][2])))
+    assert "Left out of all figures: 1 test clip" in evaluated(clips, np.eye(2)[np.arange(9) % 2], capsys)
+    assert read_audit(Path("audit.json")).copies == {"1": ["6"]}
+    assert shown(duplicates, Inputs(Path())).all("img")
+
+
 def test_the_accuracy_without_copies_and_without_the_same_scenes(capsys: pytest.CaptureFixture[str]) -> None:
     clips = {f"{n}": ("ab"[n % 2], "train" if n < 8 else "test", scene(n, n, 12)) for n in range(12)}
     clips["8"] = ("a", "test", scene(0, 0, 12))

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pytest
 from scipy.special import softmax
 
@@ -22,9 +23,11 @@ from cocon.inference.views import published
 from cocon.inference.views.extraction import Extractor
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.windows import Windows
+from cocon.renderer.clip import write_video as encode_video
 from cocon.shards import ShardSet
 from cocon.training.class_similarity import unit_rows
-from tests.inference.project import CLASSES, CLIP, Project, cocon, write_video
+from cocon.video import open_video
+from tests.inference.project import CLASSES, CLIP, FPS, Project, cocon, write_video
 from tests.tables import read_csv
 from tests.tiny_published import tiny_model
 
@@ -260,16 +263,18 @@ def test_a_finished_model_is_scored_on_new_videos(capfd: pytest.CaptureFixture[s
 def test_copies_of_training_videos_are_counted_and_left_out(
     project: Project, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    """Two videos are training videos under other names. Of the two others, one is labelled wrongly."""
-    for take in (2, 3):
-        shutil.copy(project.folder / f"videos/1_{take}.mp4", f"copy{take}.mp4")
+    """Two videos are copies, of which one is trimmed and encoded again. One other is labelled wrongly."""
+    shutil.copy(project.folder / "videos/0_2.mp4", "copy2.mp4")
+    with open_video(project.folder / "videos/0_3.mp4") as video:
+        frames = [instant.frame for instant in video.instants(FPS)]
+    encode_video(Path("copy3.mp4"), np.stack(frames[1:]), FPS)
     rows = [f"{video},{CLASSES[1]}" for video in ("copy2.mp4", "copy3.mp4", "new/a.mp4", "new/b.MOV")]
     Path("t.csv").write_text("\n".join(["video,label", *rows]))
     assert cocon("predict", "t.csv", "--model", "model", "--evaluate", "--output", "x.csv") == 0
     out = capfd.readouterr().out
     assert re.findall(r"accuracy (\S+) % of (\d)", out) == [("50.0", "2")]
     assert "left out: 2 videos that the model was trained on" in out
-    assert not re.search(r"\d_\d|videos|mp4", Path("model/learned.json").read_text())
+    assert not re.search(r"\d_\d|videos|\.mp4", Path("model/learned.json").read_text())
 
 
 def test_no_accuracy_is_printed_if_no_video_can_be_read(capfd: pytest.CaptureFixture[str]) -> None:

@@ -6,12 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from cocon.datasets.manifest import Video, write_manifest
 from cocon.migrations.correction import StoredResult
 from cocon.migrations.faults_of_figures import CORRECTIONS
 from tests.workflow.conftest import config_with, write_table
 
 RESULTS = Path("results/mine")
 NAMES = ["summary.json", "ablation_loss.json", "evaluation/cocon/neighbours_split1.json", "audit.json"]
+NAMES.append("events/events.json")
 
 
 @pytest.fixture(autouse=True)
@@ -26,8 +28,10 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def touched() -> list[str]:
     config = config_with()
-    (correction,) = CORRECTIONS
-    return [name for name in NAMES if correction.touches(StoredResult(config, "mine", name, {}, "0.19.0"))]
+    results = [StoredResult(config, "mine", name, {}, "0.19.0") for name in NAMES]
+    return [
+        result.name for result in results if any(correction.touches(result) for correction in CORRECTIONS)
+    ]
 
 
 def test_a_project_without_a_leak_keeps_its_figures() -> None:
@@ -47,6 +51,22 @@ def test_a_copy_that_only_the_audit_knows() -> None:
 def test_an_ablation_without_an_audit_has_not_looked_for_copies() -> None:
     (RESULTS / "audit.json").unlink()
     assert touched() == ["ablation_loss.json"]
+
+
+@pytest.mark.parametrize(
+    ("held_out", "shared", "is_wrong"), [("test", 0, False), ("test", 1, True), ("groups", 0, True)]
+)
+def test_timelines_of_time_that_was_pretrained_on(held_out: str, shared: int, is_wrong: bool) -> None:
+    (RESULTS / "events").mkdir()
+    (RESULTS / NAMES[-1]).write_text(json.dumps({"held_out": held_out, "shared_recordings": shared}))
+    assert touched() == NAMES[-1:] * is_wrong
+
+
+@pytest.mark.parametrize("label", ["", "x"])
+def test_an_audit_has_not_compared_unlabelled_clips(label: str) -> None:
+    videos = [Video("a", "a.mp4", label, "", {"1": "train"}), Video("b", "b.mp4", "x", "", {"1": "test"})]
+    write_manifest(RESULTS / "manifest.csv", videos)
+    assert touched() == ([] if label else ["audit.json"])
 
 
 def test_a_mean_of_splits_that_were_pretrained_on() -> None:

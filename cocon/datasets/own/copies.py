@@ -18,11 +18,12 @@ FRAMES = 100
 """A signature holds at most this many frames, from the beginning of a video."""
 SKETCH_FRAMES = 8
 """A sketch is made of this many frames, evenly spaced over a signature."""
+COPY_SIMILARITY = 0.85
+"""The motion and the texture of a copy correlate at least so much with those of its original."""
 
 _SIDE = 32  # px
 _CANDIDATES = 5
 _CANDIDATE_SIMILARITY = 0.6
-_COPY_SIMILARITY = 0.85
 _MIN_OVERLAP = 0.75  # the share of the shorter video that must be compared
 _QUERIES_AT_ONCE = 128
 _MANY = 500  # from so many queries on, the search takes seconds, and shows its progress
@@ -81,8 +82,8 @@ def find_copies(
     for video, candidates in nearest:
         for other, is_mirrored in candidates:
             query_THW = queries[video][..., ::-1] if is_mirrored else queries[video]
-            score = similarity(query_THW, gallery[other], exact_from=_COPY_SIMILARITY)
-            if score >= _COPY_SIMILARITY:
+            score = similarity(query_THW, gallery[other], exact_from=COPY_SIMILARITY)
+            if score >= COPY_SIMILARITY:
                 yield video, other, score
 
 
@@ -144,15 +145,23 @@ def _aligned(a_THW: np.ndarray, b_THW: np.ndarray) -> tuple[np.ndarray, np.ndarr
 
 def _aligned_similarity(a_THW: np.ndarray, b_THW: np.ndarray, exact_from: float) -> float:
     """Correlate the fine details only, since two repetitions of an exercise agree in all coarser ones."""
-    details = [x - _local_mean(x, 3) for x in (a_THW, b_THW)]
+    details = [details_of(x) for x in (a_THW, b_THW)]
     motions = [x - x.mean(0) for x in details]
     of_motion = _correlation(motions[0], motions[1], _STILL)
     if of_motion < exact_from:
         return of_motion
-    # Divided by the local contrast, a faint background counts as much as a bright object.
-    sampled = [x[:: max(1, len(x) // SKETCH_FRAMES)] for x in details]
-    textures = [x / np.sqrt(_local_mean(x**2, 5) + _NOISE**2) for x in sampled]
+    textures = [texture_of(x[:: max(1, len(x) // SKETCH_FRAMES)]) for x in details]
     return min(of_motion, _correlation(textures[0], textures[1], 1e-6))
+
+
+def details_of(x_THW: np.ndarray) -> np.ndarray:
+    """Return the frames of a signature, as floats, without their coarse structure."""
+    return np.asarray(x_THW - _local_mean(x_THW, 3))
+
+
+def texture_of(details_THW: np.ndarray) -> np.ndarray:
+    """Divide details by their local contrast, so that a faint background counts like a bright object."""
+    return np.asarray(details_THW / np.sqrt(_local_mean(details_THW**2, 5) + _NOISE**2))
 
 
 def _local_mean(x_THW: np.ndarray, size: int) -> np.ndarray:

@@ -367,14 +367,14 @@ def _evaluation(
     if predictor.label_thresholds:
 
         def figures(results: Results) -> str:
-            is_learned = learned.among(videos) if learned else None
+            is_learned = predictor.model.learned_among(videos) if predictor.model else None
             return ScoredLabelSets.of(videos, true, results, classes, is_learned).describe()
 
         return figures, true_by_id
 
     def accuracies(results: Results) -> str:
         predicted = [result.label for result in results]
-        is_learned = learned.among(videos) if learned else None
+        is_learned = predictor.model.learned_among(videos) if predictor.model else None
         groups = true_groups(videos, true)
         text = describe(classification_metrics(true, predicted, classes, is_learned, groups))
         if args.threshold:

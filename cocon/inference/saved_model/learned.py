@@ -1,9 +1,10 @@
 """``learned.json``: the footage that a model has learned from, with labels or without. No figure counts it.
 
 A file is known by a hash of its content alone. It is recognised under any name and in any folder, and the
-model reveals neither. A video that was encoded again is another file.
+model reveals neither. A clip that was encoded again or trimmed is known by a digest of its frames.
 """
 
+import base64
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
@@ -16,7 +17,10 @@ from pydantic import BaseModel
 
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
+from cocon.datasets.own.copies import FRAMES, signature
+from cocon.datasets.own.digests import Digests, digest, digest_frames
 from cocon.files.sampled_hash import sampled_hash
+from cocon.shards import ShardSet
 from cocon.timelines.classifier.intervals import complement, covered, merged, within
 from cocon.timelines.recordings.events import Event
 from cocon.video import Span
@@ -56,6 +60,7 @@ class Learned(BaseModel):
         pseudo_labelled: the footage that self-training has labelled, if there is any.
         pretrained: the footage that its encoders were pretrained on, if it has any.
         partners: the files of other modalities that belong to any of these clips.
+        digests: the :mod:`~cocon.datasets.own.digests` of these clips, in Base64, if the model reads rgb.
     """
 
     files: dict[str, list[Part]] = {}
@@ -63,6 +68,7 @@ class Learned(BaseModel):
     pseudo_labelled: "Learned | None" = None
     pretrained: "Learned | None" = None
     partners: "Learned | None" = None
+    digests: list[str] = []
 
     @classmethod
     def of(cls, ranges: Iterable[tuple[Path, Span | None]], noted: Mapping[Path, str]) -> Self:
@@ -118,6 +124,17 @@ class Learned(BaseModel):
             answers.append(bool(shared > 0 and (not video.span or shared > min(_TOUCH, (end - start) / 2))))
         return answers
 
+    def copies_among(self, batches: Iterable[ShardSet]) -> set[str]:
+        """Return the ids of the videos in some shards of rgb that show what a learned clip has shown."""
+        digests = Digests([np.frombuffer(base64.b64decode(text), "<f2") for text in self.digests])
+        copies = set()
+        for shards in batches:
+            for name, info in shards.videos.items():
+                frames = range(min(FRAMES, info.frames))
+                if info.usable and digests.has_original_of(signature(shards.read(name, frames))):
+                    copies.add(name)
+        return copies
+
     def _has_partner_of(self, video: Video) -> bool:
         """Return whether a track, a sensor or a second camera of a video was learned with another one."""
         if not self.partners:
@@ -146,6 +163,17 @@ class Learned(BaseModel):
             if _show_the_same(part.region, footage.region)
         ]
         return merged(np.array(spans))
+
+
+def digests_of(shards: ShardSet, ids: Iterable[str]) -> list[str]:
+    """Return the ``digests`` of stored clips, in an order that tells nothing."""
+    texts = set()
+    for name in ids:
+        info = shards.videos.get(name)
+        if info and info.usable and (frames := digest_frames(info.frames)):
+            digest_D = digest(shards.read(name, frames), frames.step)
+            texts.add(base64.b64encode(digest_D.astype("<f2").tobytes()).decode())
+    return sorted(texts)
 
 
 def _partners_of(video: Video) -> list[Path]:

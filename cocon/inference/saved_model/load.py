@@ -3,6 +3,7 @@
 import logging
 import os
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 from typing import Self, TypeVar
@@ -47,7 +48,7 @@ from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
 from cocon.migrations.answers import corrected_answers
 from cocon.migrations.event_classifiers import read_classifier
-from cocon.registry.views import MOBILENET, view_named
+from cocon.registry.views import MOBILENET, PHOTOGRAPH, view_named
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.training.source_code import extraction_code, warn_of_changed_plugins
@@ -163,6 +164,17 @@ class Model:
         if LEARNED not in self.config.files:
             return None
         return Learned.model_validate_json(self._files.path(LEARNED).read_bytes())
+
+    def learned_among(self, videos: Sequence[Video]) -> list[bool] | None:
+        """Return whether it has learned each video, if only as a copy; None if the model does not say."""
+        if self.learned is None:
+            return None
+        answers = self.learned.among(videos)
+        others = [replace(video, id=str(row)) for row, video in enumerate(videos) if not answers[row]]
+        if others and self.learned.digests:
+            for name in self.learned.copies_among(self.features.stored_frames(others, PHOTOGRAPH)):
+                answers[int(name)] = True
+        return answers
 
     def warn_of_pseudo_labelled(self, videos: Sequence[Video]) -> None:
         """Warn of the videos whose pseudo-labels it was fitted on. It is sure of these, right or wrong."""

@@ -50,12 +50,13 @@ from cocon.inference.saved_model.config import (
 )
 from cocon.inference.saved_model.finetuned import describe_classifiers
 from cocon.inference.saved_model.ingredients import Ingredients
-from cocon.inference.saved_model.learned import Learned
+from cocon.inference.saved_model.learned import Learned, digests_of
 from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.saved_model.onnx_files import needed_to_predict
 from cocon.inference.views.extraction import Machine
 from cocon.registry.pretrainings import RANDOM
-from cocon.registry.views import ENSEMBLE, SECOND_VIDEO, by_origin
+from cocon.registry.views import ENSEMBLE, PHOTOGRAPH, SECOND_VIDEO, by_origin
+from cocon.shards import ShardSet
 from cocon.shards.borders import cuts_by_camera
 from cocon.shards.ranges import range_of
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
@@ -70,6 +71,9 @@ from cocon.video.reading import Reading
 from cocon.workflow.records.copies import noted_fingerprints
 
 log = logging.getLogger(__name__)
+
+#: A model recognises re-encoded copies of so many clips, the labelled ones first. Each takes 1.4 kB.
+_MOST_DIGESTS = 20_000
 
 
 class ModelSettings(ClassifierSwitches, ObservedSettings):
@@ -185,7 +189,10 @@ def write_model(
         if not is_multi_label
     }
     with Reading.of(next(iter(ingredients.extraction.values()), {})).applied():
-        learned = _learned(manifest, examples, bool(timelines), annotated, pretrained_on, dataset)
+        photographs = None if step_result else ingredients.stored.get(PHOTOGRAPH)
+        learned = _learned(
+            manifest, examples, bool(timelines), annotated, pretrained_on, dataset, photographs
+        )
     evaluated = read_summary(summary) if summary else None
     results = evaluated.results if evaluated else read_results(metrics).values()
     accuracy = [result.row() for result in results if result.task.pretraining == ingredients.pretraining]
@@ -310,6 +317,7 @@ def _learned(
     annotated: Path | None,
     pretrained_on: Path | None,
     dataset: Dataset | None,
+    photographs: ShardSet | None,
 ) -> Learned:
     """Return the footage that the encoders, and the classifiers of clips and time steps, have learned."""
     videos = read_manifest(manifest)
@@ -332,6 +340,9 @@ def _learned(
         pretrained = [video for video in rows if TRAIN in video.splits.values()]
         ranges = [(video.path, video.span) for video in pretrained]
         learned.pretrained = Learned.of(ranges, _noted_hashes(pretrained_on, rows))
+    if photographs:
+        clips = dict.fromkeys(video.id for video in (*examples.labelled, *pseudo_labelled, *pretrained))
+        learned.digests = digests_of(photographs, list(clips)[:_MOST_DIGESTS])
     if dataset:
         partners = partner_paths(dataset, videos)
         seen = {video.path for video in (*examples.labelled, *pseudo_labelled, *pretrained)}

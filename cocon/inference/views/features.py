@@ -282,6 +282,11 @@ class FeatureExtractor:
         load = partial(self._load_block_encoders, views)
         return self._extractor.batches(videos, parameters, at_once, load, side_by_side=True)
 
+    def stored_frames(self, videos: Sequence[Video], view: str) -> Iterator[ShardSet]:
+        """Yield temporary shards of some videos in one extracted view, without loading any encoder."""
+        for _, shards in self._extractor.batches(videos, {view: self.extraction[view]}, AT_ONCE):
+            yield shards[view]
+
     def parameters_of(self, views: Collection[str], clip: Clip) -> Parameters:
         """Return the parameters of the stored views that ``views`` need, with the places of their models."""
         parameters = {view: dict(self.extraction[view]) for view in stored_views(views, clip)}

@@ -3,6 +3,7 @@ import numpy as np
 import pytest
 
 from cocon.datasets.own.copies import FRAMES, find_copies, signature
+from cocon.datasets.own.digests import Digests, digest, digest_frames
 
 
 def scene(ground: int, path: int, frames: int = 30) -> list[np.ndarray]:
@@ -38,6 +39,26 @@ def test_a_copy_is_found_among_clips_of_the_same_fixed_camera(change: str) -> No
     gallery = {str(path): signature(scene(0, path)) for path in range(1, 8)}
     copy = {"copy": signature(CHANGES[change](scene(0, 3)))}
     assert [pair[:2] for pair in find_copies(copy, gallery)] == [("copy", "3")]
+
+
+def digests_of(*videos: list[np.ndarray]) -> Digests:
+    chosen = [digest_frames(len(video)) for video in videos]
+    return Digests(
+        [digest(np.array(video)[rows], rows.step) for video, rows in zip(videos, chosen, strict=True)]
+    )
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_a_digest_knows_a_copy_from_other_clips_of_its_camera(change: str) -> None:
+    copy = signature(CHANGES[change](scene(0, 3)))
+    others = [scene(0, path) for path in (1, 2, 4, 5, 6, 7)] + [scene(1, 3)]
+    assert digests_of(scene(0, 3), *others).has_original_of(copy)
+    assert not digests_of(*others).has_original_of(copy)
+
+
+def test_stored_digests_stay_comparable() -> None:
+    frames_THWC = np.random.RandomState(1).randint(0, 255, (8, 32, 32, 3)).astype(np.uint8)
+    assert digest(frames_THWC, 2)[[0, 1, 2, -1]] == pytest.approx([2.0, 0.016, 0.026, 0.124], abs=0.002)
 
 
 def test_neither_the_same_place_nor_the_same_movement_is_a_copy() -> None:
