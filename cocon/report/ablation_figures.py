@@ -38,7 +38,9 @@ def sweep_figure(ablation: AblationResult, protocol: str) -> Markup:
     key = numeric_key(swept)
     cells = [cell for cell in ablation.cells if cell.measure == protocol]
     if not key:
-        raise ConfigError("this ablation sweeps no number to draw a curve over", "give --figure training")
+        raise ConfigError(
+            "this ablation sweeps no number to draw a curve over", "draw its figure named training"
+        )
     if not cells:
         raise ConfigError(
             f"this ablation has no protocol '{protocol}'", "name one of its protocols, or training"

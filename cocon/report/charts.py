@@ -214,7 +214,8 @@ def _grid(axes: Axes) -> list[Markup]:
     low, high = axes.x
     below = _BOTTOM + 16
     inside = [value for value in ticks(low, high, 5) if low <= value <= high and value == int(value)]
-    for value, name in list(enumerate(axes.names)) or [(value, f"{value:g}") for value in inside]:
+    places = range(len(axes.names)) if axes.names else inside
+    for value, name in zip(places, axes.names or [f"{value:g}" for value in inside], strict=True):
         parts.append(element("text", "tick", name, x=axes.x_at(value), y=below, text_anchor="middle"))
     after = axes.right + max(12.0, 4 + 4 * len(f"{max(inside, default=0):g}"))
     return [*parts, element("text", "tick", axes.x_label, x=after, y=below, text_anchor="start")]

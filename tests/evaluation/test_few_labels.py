@@ -11,7 +11,8 @@ from cocon.datasets.few_labels import with_labels
 from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import write_manifest
 from cocon.features.clips.table import write_features
-from tests.evaluation.conftest import make_features, make_videos, run
+from cocon.files import read_json
+from tests.evaluation.conftest import make_features, make_videos, on_masks, run
 
 VIDEOS = make_videos(20, 4)
 
@@ -66,3 +67,11 @@ def test_the_scores_are_those_of_a_table_that_never_had_the_other_labels(
     with_few = scores("all.csv", labels)
     assert np.array_equal(with_few, scores("few.csv", "all"))
     assert not np.array_equal(with_few, scores("all.csv", "all"))
+
+
+def test_fine_tuning_learns_from_the_drawn_videos_alone(striped: Path) -> None:
+    settings = {"labels": 2, "finetune": {"epochs": 1, "batch_size": 2}}
+    options = ["--split", 1, "--state", striped / "state", "--settings", json.dumps(settings)]
+    assert on_masks(striped, "finetune", "a.json", *options) == 0
+    assert read_json(striped / "a.log.jsonl")["step"] == 3, "two videos of each of three classes"
+    assert read_json(striped / "a.json")["n"] == 5
