@@ -28,8 +28,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the encoder."""
+    from cocon.evaluation.import_checkpoint import ImportJob, ImportSettings, import_checkpoint
     from cocon.training.devices import world
-    from cocon.training.import_checkpoint import ImportJob, ImportSettings, import_checkpoint
 
     settings = parse_settings(args.settings, ImportSettings)
     job = ImportJob(

@@ -57,6 +57,11 @@ COMMANDS = {
     ),
     "index": Command("cocon.commands.index", WORKFLOW_STEPS, "list the videos of a dataset in one table"),
     "init": Command("cocon.commands.init", WORKFLOW_STEPS, "write randomly initialised encoders"),
+    "import": Command(
+        "cocon.commands.import_checkpoint",
+        WORKFLOW_STEPS,
+        "turn another code base's checkpoint into an encoder",
+    ),
     "pretrain": Command(
         "cocon.commands.pretrain",
         WORKFLOW_STEPS,
@@ -115,7 +120,6 @@ COMMANDS = {
         WORKFLOW_STEPS,
         "write encoders, their settings and a model card into one folder",
     ),
-    "import": Command("cocon.commands.import_checkpoint"),
     "relations": Command("cocon.commands.relations"),
     "neighbours": Command("cocon.commands.neighbours"),
     "sizes": Command("cocon.commands.sizes"),

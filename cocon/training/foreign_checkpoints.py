@@ -118,7 +118,7 @@ def _read(path: Path) -> tuple[dict[str, Tensor], str]:
         content = load_file(path) if path.suffix == ".safetensors" else _unpickled(path)
         if not isinstance(content, Mapping):
             raise TypeError("it has no named tensors")
-        state = content.get("state_dict", content.get("model", content))
+        state: Any = content.get("state_dict", content.get("model", content))
         if others := [name for name, value in state.items() if not isinstance(value, Tensor)]:
             raise TypeError(f"its entry {others[0]} is not a tensor, and it has no state_dict or model")
         # DataParallel and torch.compile add these.

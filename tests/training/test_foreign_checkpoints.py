@@ -20,12 +20,12 @@ from cocon.config.schema import Clip, Network
 from cocon.config.schema.checkpoints import Checkpoint
 from cocon.datasets.manifest import read_manifest, write_manifest
 from cocon.errors import CheckpointError
+from cocon.evaluation.import_checkpoint import ImportJob, ImportSettings, import_checkpoint
 from cocon.evaluation.training_notes import notes_of_checkpoints
 from cocon.models.foreign import Conventions, ForeignEncoder, clip_for
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import VIEWS
 from cocon.training.foreign_checkpoints import load_foreign
-from cocon.training.import_checkpoint import ImportJob, ImportSettings, import_checkpoint
 from cocon.training.network_file import load_network
 from tests.training.foreign_files import of_dpc, of_torchvision, stored_pixels, without_statistics
 
