@@ -4,7 +4,8 @@ Its classifier is fitted on all labelled videos. Without classes it has none: it
 With --bundle, it copies a model with all networks that it runs, for use offline:
 `cocon model --bundle results/videos/model --output shipped/`.
 That replaces an earlier bundle of the same dataset with mostly the same classes, and refuses the folder of
-any other model. If an unadapted model replaces an adapted bundle, that bundle is kept as NAME.old.
+any other model. An adapted bundle is kept as NAME.old, unless the new model was adapted to a folder of the
+same name.
 With --output alone, it adds the ONNX files to a model that lacks them.
 """
 

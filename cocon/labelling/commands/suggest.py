@@ -14,8 +14,8 @@ from cocon.text.terminal import aligned, printable, say
 _RULES = """the test:
   The encoders must not have seen the test. So a project that begins without test videos sets a quarter of
   its groups aside before it pretrains, and the random videos come from these groups. They are still searched
-  and self-trained on, and one that you label for training counts as a new training clip. Recordings are set
-  aside if the project began with four or more, and without events.
+  and self-trained on, and one that you label for training counts as a new training clip. A project of
+  recordings sets aside a quarter of its groups or, with fewer than four, a quarter of each recording.
 
 several tables, and corrections:
   This command reads the project's table, and the tables that were saved in the working folder or beside
