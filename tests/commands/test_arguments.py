@@ -30,14 +30,14 @@ def options(parser: argparse.ArgumentParser, command: str = "") -> Iterator[tupl
         (
             "--device",
             {"adapt", "pretrain", "instants", "features", "finetune", "predict", "embed", "model", "search"}
-            | {"trial train"},
+            | {"trial train", "import"},
         ),
         ("--batch-size", {"features", "predict", "adapt", "embed"}),
         ("--workers", {"features", "predict"}),
         (
             "--shard-count",
             {"pretrain", "features", "finetune", "sizes", "predict", "report", "export"}
-            | {"audit", "model", "search", "instants"},
+            | {"audit", "model", "search", "instants", "import"},
         ),
     ],
 )
