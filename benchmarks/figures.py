@@ -114,7 +114,7 @@ class Project:
         p_NC = self._classifier.probabilities({VIEW: clips.x_ND})
         scores = ClassScores(_TASK, ids, names, clips.labels_N, p_NC, len(ids), 1 / len(names))
         sizes = dict(zip(names, np.add(case.train, case.test).tolist(), strict=True))
-        result = judge_classes([scores], self.audit.held_out, sizes, groups)
+        result = judge_classes([scores], sizes, groups)
         assert result
         recall_C = self.confusion_CC.diagonal()
         interval = interval_of(scores.hits(), ids, groups)
@@ -135,13 +135,12 @@ class Project:
             recall = self.confusion_CC[label, label]
             if recall > 0.85:
                 yield "seldom", is_seldom_found(counts), 1
-            if case.train[label] > 2 * min(case.train):
+            if case.train[label] > 2 * min(case.train) or not counts.clips:
                 continue
             yield "recall", counts.found / counts.clips - recall, 1
-            sizes_C = np.add(case.test, case.train if counts.with_training else 0)
-            alarms_C = sizes_C * self.confusion_CC[:, label]
+            alarms_C = np.array(case.test) * self.confusion_CC[:, label]
             if counts.precision is not None and alarms_C.any():
-                alarms = counts.found + (counts.false_alarms or 0)
+                alarms = counts.found + counts.false_alarms
                 yield "precision", counts.precision - alarms_C[label] / alarms_C.sum(), alarms
 
 

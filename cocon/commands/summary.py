@@ -151,7 +151,7 @@ def run(args: argparse.Namespace) -> None:
         summary = with_intervals(summary, scores, groups)
         if args.manifest:
             gains = pretraining_gains(summary.reported, scores, groups)
-            by_class = _by_class(summary, scores, audit, videos)
+            by_class = _by_class(summary, scores, videos)
             summary = replace(summary, gains=gains, by_class=by_class)
             summary = with_comparisons(summary, scores, videos, args.features, args.beside)
         if args.predictions:
@@ -208,19 +208,15 @@ def _headline_scores(summary: Summary, scores: Mapping[Task, ScoreFile]) -> list
     return [ClassScores.of_arrays(file.read()) for file in files]
 
 
-def _by_class(
-    summary: Summary, scores: Mapping[Task, ScoreFile], audit: Audit, videos: Sequence[Video]
-) -> ByClass | None:
-    """Return the headline by class, unless it is no classifier's. Without one, the audit's answers count."""
+def _by_class(summary: Summary, scores: Mapping[Task, ScoreFile], videos: Sequence[Video]) -> ByClass | None:
+    """Return the headline by class, unless it is no classifier's."""
     tests = _headline_scores(summary, scores)
     if tests is None:
         return None
-    # The audit holds out training videos from the linear classifier only.
-    held_out = audit.held_out if all(test.task.protocol == "linear" for test in tests) else {}
     used = [video for video in videos if video.label and {TRAIN, TEST} & {*video.splits.values()}]
     sizes = Counter(video.label for video in used)
     groups = {video.id: video.group for video in used}
-    return judge_classes(tests, held_out, sizes, groups)
+    return judge_classes(tests, sizes, groups)
 
 
 def format_results(results: Path) -> str:

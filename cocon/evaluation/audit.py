@@ -43,15 +43,6 @@ class LabelIssue:
 
 
 @dataclass(frozen=True)
-class Answer:
-    """A video's label, and the likeliest class and its score by a classifier that has not seen the video."""
-
-    label: str
-    predicted: str
-    score: float
-
-
-@dataclass(frozen=True)
 class CurvePoint:
     """One point of a learning curve.
 
@@ -76,8 +67,6 @@ class Audit:
         learning_curve: accuracy against the number of labels, for the first split.
         training_videos: how many training videos the last two used, and how many there are; zeros without
             features.
-        held_out: the answer for each of these training videos, by a fit without its group. It is left out if
-            that fit is unlike the model.
         more_labels_help: what the end of the learning curve shows; None if it is not clear.
         shortcuts: sentences on what gives a class away, other than its action.
     """
@@ -86,7 +75,6 @@ class Audit:
     label_issues: list[LabelIssue] = field(default_factory=list)
     learning_curve: list[CurvePoint] = field(default_factory=list)
     training_videos: tuple[int, int] = (0, 0)
-    held_out: dict[str, Answer] = field(default_factory=dict)
     more_labels_help: bool | None = None
     shortcuts: list[str] = field(default_factory=list)
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from cocon.evaluation.by_class import FEWEST_TEST_CLIPS, ByClass, ClassCounts
+from cocon.evaluation.by_class import ByClass, ClassCounts
 from cocon.evaluation.intervals import wilson_interval
 from cocon.text.terminal import printable
 from cocon.text.words import listed
@@ -13,14 +13,19 @@ _SELDOM = 0.5
 _OFTEN = 0.75
 #: A warning names this many classes.
 _NAMED = 5
-_MARK = "*"
+#: What a reader must know about the :func:`threshold_table`.
+THRESHOLD_NOTE = (
+    'With `cocon predict ... --threshold N`, a lower score means "none of the classes". The table counts '
+    "test clips, which all show known classes. A threshold is no guarantee: an unknown action that "
+    "resembles a class gets a high score too."
+)
 
 
 def class_table(result: ByClass, most: int | None = None) -> list[list[str]]:
     """Return the headings, and a row for each of the ``most`` worst classes; by default for all."""
     rows = [["class", "clips", "recall %", "precision %"]]
     for counts in result.classes[:most]:
-        name = printable(counts.name) + (f" {_MARK}" if counts.with_training else "")
+        name = printable(counts.name)
         rows.append([name, f"{counts.clips:,}", _percent(counts.recall), _percent(counts.precision)])
     return rows
 
@@ -28,17 +33,9 @@ def class_table(result: ByClass, most: int | None = None) -> list[list[str]]:
 def class_note(result: ByClass, most: int | None = None) -> str:
     """Return what a reader must know about the same :func:`class_table`, or ""."""
     shown = result.classes[:most]
-    sentences = []
-    if any(counts.with_training for counts in shown):
-        sentences.append(
-            f"{_MARK} Fewer than {FEWEST_TEST_CLIPS} test clips, so the row also counts a cross-validation "
-            "within the training data. The overall figures do not."
-        )
-        if not all(counts.with_training for counts in shown):
-            sentences.append("The other rows count only test clips.")
-    if len(shown) < len(result.classes):
-        sentences.append(f"These are the worst {len(shown)} of {len(result.classes):,} classes.")
-    return " ".join(sentences)
+    if len(shown) == len(result.classes):
+        return ""
+    return f"These are the worst {len(shown)} of {len(result.classes):,} classes."
 
 
 def class_warnings(result: ByClass) -> Iterator[str]:
@@ -89,16 +86,6 @@ def threshold_table(result: ByClass) -> list[list[str]]:
             row.append(f"{event.false_alarms:,} of {counts.clips - event.clips:,}")
         rows.append(row)
     return rows
-
-
-def threshold_note(result: ByClass) -> str:
-    """Return what a reader must know about the :func:`threshold_table`."""
-    clips = "test clips and cross-validated training clips" if result.with_training else "test clips"
-    return (
-        'With `cocon predict ... --threshold N`, a lower score means "none of the classes". The table '
-        f"counts {clips}, which all show known classes. A threshold is no guarantee: an unknown action that "
-        "resembles a class gets a high score too."
-    )
 
 
 def _percent(fraction: float | None) -> str:

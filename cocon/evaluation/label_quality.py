@@ -1,20 +1,17 @@
-"""Audits the labels by held-out predictions: likely errors, and answers that stand in for the model's."""
+"""Audits the labels by held-out predictions: likely errors, and whether more labels would help."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from itertools import compress
 from typing import cast
 
 import numpy as np
 
-from cocon.classifiers.clips.balance import balanced_sample, share_of_own_group
+from cocon.classifiers.clips.balance import balanced_sample
 from cocon.classifiers.clips.fitted import LinearEnsemble
-from cocon.classifiers.clips.weighting import usable_groups
 from cocon.config.schema import Linear
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation.audit import Audit, LabelIssue
-from cocon.evaluation.by_class import answer_of
 from cocon.evaluation.fusion import fit_classifier
 from cocon.evaluation.learning_curve import learning_curve
 from cocon.evaluation.settings import EnsembleSettings
@@ -30,10 +27,6 @@ _DOUBTED = 0.2
 _FEWEST_TO_DISPUTE = 10
 #: A classifier stands in for the model only if it is fitted on this share of the model's training videos.
 _NEARLY_ALL = 0.8
-#: An answer stands in for the model's only if its fit lacks at most this share of the video's class.
-_MOST_LOST = 0.5
-#: It must also keep this many videos of that class.
-_FEWEST_KEPT = 2
 
 
 def check_labels(
@@ -43,9 +36,9 @@ def check_labels(
     settings: EnsembleSettings,
     unlabelled: Sequence[str] = (),
 ) -> Audit:
-    """Return an audit of the labels alone: likely errors, the learning curve and the held-out answers.
+    """Return an audit of the labels alone: likely errors and the learning curve.
 
-    The last two are left out if the model learns from many more videos, labelled or not. They would describe
+    The curve is left out if the model learns from many more videos, labelled or not. It would describe
     a weaker classifier, and labels that were chosen among many videos are no random sample either.
 
     Args:
@@ -72,27 +65,10 @@ def check_labels(
     learned = len(train) + len(known_ids.intersection(unlabelled))
     if len(classifier.held_out) < _NEARLY_ALL * learned:
         return audit
-    answers = {
-        video: answer_of(probabilities[video], split.train[video], split.classes)
-        for video in _fairly_held_out(split, groups)
-        if video in probabilities
-    }
-    audit = replace(audit, held_out=answers)
     if not classifier.joint:  # the curve is that of a ridge regression
         return audit
     curve = learning_curve(split, groups, features, classifier)
     return replace(audit, learning_curve=curve.points, more_labels_help=curve.is_rising)
-
-
-def _fairly_held_out(split: Split, groups: Mapping[str, str]) -> list[str]:
-    """Return the training videos whose fit lacks their whole group, but has enough of their class."""
-    labels_N = np.array(list(split.train.values()))
-    groups_N = np.unique([groups.get(video) or video for video in split.train], return_inverse=True)[1]
-    lost_N = share_of_own_group(labels_N, groups_N)
-    kept_N = np.rint((1 - lost_N) * np.bincount(labels_N)[labels_N])
-    used_N = usable_groups(labels_N, groups_N, balanced=True)
-    is_whole_N = np.bincount(used_N)[used_N] == np.bincount(groups_N)[groups_N]
-    return list(compress(split.train, is_whole_N & (lost_N <= _MOST_LOST) & (kept_N >= _FEWEST_KEPT)))
 
 
 def held_out_probabilities(

@@ -13,6 +13,7 @@ from cocon.errors import CoConError
 from cocon.evaluation.audit import read_audit
 from cocon.files.checked import read_object
 from cocon.migrations.correction import Correction, StoredResult
+from cocon.migrations.evaluations import counts_training_clips
 from cocon.migrations.readers_listing import project_of
 from cocon.workflow.stages.seen import keeps_splits_whole
 
@@ -67,6 +68,10 @@ def _counts_seen_time(result: StoredResult) -> bool:
     return False
 
 
+def _judges_classes_by_training(result: StoredResult) -> bool:
+    return counts_training_clips(_stored_table(result))
+
+
 def _skipped_unlabelled_clips(result: StoredResult) -> bool:
     """Return whether an audit has not compared its test clips with the unlabelled training clips."""
     if result.name == "audit.json" and result.section.kind == "folder":
@@ -84,5 +89,6 @@ def _counts_what_was_seen(result: StoredResult) -> bool:
 CORRECTIONS = (
     Correction("0.20.0", "its figures counted test videos that the training has seen", _counts_what_was_seen),
     Correction("0.20.0", "its figures counted time that the encoders have seen", _counts_seen_time),
+    Correction("0.20.0", "its figures of rare classes counted training clips", _judges_classes_by_training),
     Correction("0.20.0", "it looked for no copies among the unlabelled clips", _skipped_unlabelled_clips),
 )

@@ -9,7 +9,7 @@ import pytest
 
 from cocon.commands.summary import format_results
 from cocon.datasets.manifest import Video, write_manifest
-from cocon.evaluation.audit import Answer, Audit, write_audit
+from cocon.evaluation.audit import Audit, write_audit
 from cocon.evaluation.by_class import judge_classes
 from cocon.evaluation.class_tables import class_note, class_table, class_warnings, threshold_table
 from cocon.evaluation.scores import ClassScores, write_result
@@ -18,6 +18,7 @@ from cocon.report.inputs import Inputs
 from cocon.report.sections import accuracy, classes
 from tests.evaluation.conftest import TASK, run
 
+TRAINED = ["fall"] * 6 + ["normal"] * 30
 SIZES = {"fall": 8, "normal": 48}
 #: One of two falls is found, and one of 18 other clips raises an alarm.
 FALL_SCORES_N = np.array([0.95, 0.25, 0.65, *[0.05] * 17])
@@ -30,17 +31,11 @@ TESTED = ClassScores(
     listed=20,
     chance=0.9,
 )
-ANSWERS = [
-    *[Answer("fall", "fall", 0.75)] * 2,
-    *[Answer("fall", "normal", 0.55)] * 4,
-    *[Answer("normal", "normal", 0.85)] * 30,
-]
-HELD_OUT = {f"train{number}": answer for number, answer in enumerate(ANSWERS)}
 
 
-def test_only_a_class_with_few_test_clips_is_also_judged_by_its_training_clips() -> None:
-    result = judge_classes([TESTED], HELD_OUT, SIZES, {})
-    assert class_table(result)[1:] == [["fall *", "8", "37.5", "75.0"], ["normal", "18", "94.4", "94.4"]]
+def test_a_class_with_few_test_clips_is_judged_by_these_alone() -> None:
+    result = judge_classes([TESTED], SIZES, {})
+    assert class_table(result)[1:] == [["fall", "2", "50.0", "50.0"], ["normal", "18", "94.4", "94.4"]]
     assert result.mean.value == pytest.approx((1 / 2 + 17 / 18) / 2)
     assert result.mean.interval.low < 0.5, "two falls prove little"
 
@@ -53,54 +48,64 @@ def test_two_falls_that_are_both_found_prove_little_too() -> None:
         scores = replace(
             TESTED, ids=list(map(str, range(102))), labels=labels_N, probabilities=probabilities_NC
         )
-        lows.append(judge_classes([scores], {}, SIZES, {}).mean.interval.low)
+        lows.append(judge_classes([scores], SIZES, {}).mean.interval.low)
     assert lows[1] < lows[0] < 0.7
 
 
 def test_the_mean_names_a_class_that_it_lacks() -> None:
-    result = judge_classes([TESTED], {}, SIZES | {"trip": 3}, {})
+    result = judge_classes([TESTED], SIZES | {"trip": 3}, {})
     assert result.mean.title == "Mean accuracy per class, without 'trip'"
 
 
-def test_training_clips_of_only_some_classes_give_no_precision_and_no_thresholds() -> None:
-    falls = {clip: answer for clip, answer in HELD_OUT.items() if answer.label == "fall"}
-    result = judge_classes([TESTED], falls, SIZES, {})
-    assert class_table(result)[1] == ["fall *", "8", "37.5", "-"]
-    assert threshold_table(result)[1][1] == "0 of 20"
-    assert not judge_classes([], falls, SIZES, {}).thresholds
+def answered(*answers: tuple[str, str, float, int]) -> ClassScores:
+    """Return the scores of clips of three classes, given each label, answer and score, and their number."""
+    names = ("fall", "normal", "sit")
+    rows = [
+        (names.index(label), names.index(answer), score)
+        for label, answer, score, n in answers
+        for _ in range(n)
+    ]
+    labels_N, predicted_N, scores_N = map(np.array, zip(*rows, strict=True))
+    p_NC = np.where(np.eye(3)[predicted_N], scores_N[:, None], (1 - scores_N[:, None]) / 2)
+    return replace(
+        TESTED, ids=list(map(str, range(len(rows)))), classes=names, labels=labels_N, probabilities=p_NC
+    )
 
 
-def test_thresholds_show_the_loss_of_the_rarest_of_three_classes() -> None:
-    answers = HELD_OUT | {f"sit{number}": Answer("sit", "sit", 0.95) for number in range(30)}
-    table = threshold_table(judge_classes([], answers, {"fall": 6, "normal": 30, "sit": 30}, {}))
+def test_the_rarest_of_three_classes_is_followed_through_thresholds_and_named() -> None:
+    falls = ("fall", "fall", 0.75, 2), ("fall", "normal", 0.55, 4)
+    scores = answered(*falls, ("normal", "normal", 0.85, 30), ("sit", "sit", 0.95, 30))
+    result = judge_classes([scores], {"fall": 6, "normal": 30, "sit": 30}, {})
+    table = threshold_table(result)
     assert table[0][3:5] == ["mean recall %", "fall: found"]
     assert table[1][3:5] == ["77.8", "2 of 6"]
     assert table[-1][3:5] == ["33.3", "0 of 6"]
+    assert next(class_warnings(result)).startswith("'fall' (2 of 6) is seldom found")
 
 
 def test_one_miss_does_not_make_a_class_seldom_found() -> None:
-    assert not list(class_warnings(judge_classes([TESTED], {}, SIZES, {})))
+    assert not list(class_warnings(judge_classes([TESTED], SIZES, {})))
 
 
 def test_thresholds_count_refusals_events_and_false_alarms() -> None:
-    assert threshold_table(judge_classes([TESTED], HELD_OUT, SIZES, {})) == [
+    assert threshold_table(judge_classes([TESTED], SIZES, {})) == [
         ["threshold", "refused", "top-1 of the rest %", "fall: found", "fall: false alarms"],
-        ["none", "0 of 56", "89.3", "3 of 8", "1 of 48"],
-        ["0.6", "4 of 56", "96.2", "3 of 8", "1 of 48"],
-        ["0.7", "5 of 56", "98.0", "3 of 8", "0 of 48"],
-        ["0.8", "8 of 56", "100.0", "1 of 8", "0 of 48"],
-        ["0.9", "38 of 56", "100.0", "1 of 8", "0 of 48"],
+        ["none", "0 of 20", "90.0", "1 of 2", "1 of 18"],
+        ["0.6", "0 of 20", "90.0", "1 of 2", "1 of 18"],
+        ["0.7", "1 of 20", "94.7", "1 of 2", "0 of 18"],
+        ["0.8", "2 of 20", "100.0", "1 of 2", "0 of 18"],
+        ["0.9", "2 of 20", "100.0", "1 of 2", "0 of 18"],
     ]
 
 
-def test_a_clip_counts_once_over_splits_and_the_audit() -> None:
-    result = judge_classes([TESTED, TESTED], {"test1": Answer("fall", "fall", 1.0)}, SIZES, {})
+def test_a_clip_counts_once_over_splits() -> None:
+    result = judge_classes([TESTED, TESTED], SIZES, {})
     assert class_table(result)[1] == ["fall", "2", "50.0", "50.0"]
     assert class_note(result) == ""
 
 
 def test_a_class_that_cannot_be_held_out_is_not_called_seldom_found() -> None:
-    result = judge_classes([], {"a": Answer("normal", "normal", 0.9)}, SIZES, {})
+    result = judge_classes([answered(("normal", "normal", 0.9, 1))], SIZES, {})
     (warning,) = class_warnings(result)
     assert warning.startswith("It is unknown how often the model finds 'fall'")
 
@@ -111,7 +116,7 @@ def test_equal_classes_have_no_mean_of_their_own_and_the_worst_come_first() -> N
     scores = replace(
         TESTED, ids=list(names), classes=names, labels=np.arange(12), probabilities=probabilities_NC
     )
-    result = judge_classes([scores], {}, dict.fromkeys(names, 4), {})
+    result = judge_classes([scores], dict.fromkeys(names, 4), {})
     assert result.mean is None
     assert "".join(row[0] for row in class_table(result, 10)[1:]) == "ldabcefghi"
     assert class_note(result, 10) == "These are the worst 10 of 12 classes."
@@ -119,12 +124,12 @@ def test_equal_classes_have_no_mean_of_their_own_and_the_worst_come_first() -> N
 
 def summarise(folder: Path, kind: str, *source: object) -> str:
     """Run ``cocon summary`` on the answers above, and return what a run would print."""
-    videos = [Video(clip, clip, answer.label, "", {"1": "train"}) for clip, answer in HELD_OUT.items()]
+    videos = [Video(f"train{n}", f"{n}.mp4", label, "", {"1": "train"}) for n, label in enumerate(TRAINED)]
     for clip, label in zip(TESTED.ids, TESTED.labels, strict=True):
         videos.append(Video(clip, clip, TESTED.classes[label], "", {"1": "test"}))
     write_manifest(folder / "manifest.csv", videos)
     write_result(TESTED, folder / "linear.json", {})
-    write_audit(Audit({}, held_out=HELD_OUT), folder / "audit.json")
+    write_audit(Audit({}), folder / "audit.json")
     setting = {"kind": kind, "pretrained_on": kind, "layers": [1, 1, 1, 1], "pixels": 44, "views": 1}
     inputs = ["--manifest", folder / "manifest.csv", "--audit", folder / "audit.json"]
     outputs = ["--output", folder / "summary.json", "--csv", folder / "summary.csv"]
@@ -132,10 +137,9 @@ def summarise(folder: Path, kind: str, *source: object) -> str:
     return format_results(folder)
 
 
-def test_a_users_unequal_classes_lead_with_their_mean_and_name_the_rare_one(tmp_path: Path) -> None:
+def test_a_users_unequal_classes_lead_with_their_mean(tmp_path: Path) -> None:
     text = summarise(tmp_path, "folder", "--metrics", tmp_path / "linear.json")
     assert text.startswith("Mean accuracy per class: 72.2 %")
-    assert "Warning: 'fall' (3 of 8) is seldom found. Add such clips" in text
     assert "always predicting" not in text
     assert len(text.splitlines()) < 16
     inputs = Inputs(tmp_path)
@@ -151,6 +155,7 @@ def test_a_benchmark_keeps_its_tables_and_its_top_1(tmp_path: Path) -> None:
     assert "recall" not in text
 
 
-def test_without_an_accuracy_the_training_clips_still_tell(tmp_path: Path) -> None:
+def test_without_an_accuracy_no_class_has_a_figure(tmp_path: Path) -> None:
     text = summarise(tmp_path, "folder", "--no-accuracy", "All test videos belong to one class.")
-    assert "'fall' (2 of 6) is seldom found" in text
+    assert "recall" not in text
+    assert "by_class" not in (tmp_path / "summary.json").read_text()

@@ -49,26 +49,9 @@ def test_advice_needs_a_clear_curve(tmp_path: Path, sizes: list[int], separation
 def test_a_model_that_learns_from_unlabelled_clips_is_not_judged_without_them() -> None:
     audit = audit_of([20, 20], labelled_one_in=2)
     assert not audit.learning_curve
-    assert not audit.held_out
 
 
 def test_nor_is_a_model_judged_by_a_sample_of_its_clips(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(label_quality, "_MOST_VIDEOS", 20)
     audit = audit_of([20, 20])
     assert not audit.learning_curve
-    assert not audit.held_out
-
-
-@pytest.mark.parametrize(
-    ("sizes", "groups", "answered"),
-    [
-        pytest.param([3, 2], "abcde", "012", id="one clip would be left"),
-        pytest.param([4, 5], "aabbccccc", "0123", id="a class of one group"),
-        pytest.param([4, 5], "aabbbbbbb", "01", id="that group is shared"),
-        pytest.param([3, 6], "abcddddee", "01278", id="a group has most of its class"),
-    ],
-)
-def test_an_answer_lacks_its_whole_group_but_not_its_class(
-    sizes: list[int], groups: str, answered: str
-) -> None:
-    assert "".join(audit_of(sizes, groups=groups).held_out) == answered

@@ -69,6 +69,14 @@ def test_an_audit_has_not_compared_unlabelled_clips(label: str) -> None:
     assert touched() == ([] if label else ["audit.json"])
 
 
+@pytest.mark.parametrize("is_starred", [False, True])
+def test_a_class_that_was_judged_by_its_training_clips(is_starred: bool) -> None:
+    (RESULTS / "summary.json").write_text(
+        json.dumps({"by_class": {"classes": [{"with_training": is_starred}]}})
+    )
+    assert touched() == NAMES[:1] * is_starred
+
+
 def test_a_mean_of_splits_that_were_pretrained_on() -> None:
     (RESULTS / "summary.json").write_text('{"seen": {"2": [3, 3]}}')
     assert touched() == NAMES[:1]

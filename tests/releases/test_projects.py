@@ -107,6 +107,8 @@ def test_every_archive_is_tested() -> None:
 #: The rules that fit a classifier of clips again, and those that only follow from any other.
 CLASSIFIER = "ensemble audit"
 FOLLOWING = {"summary", "page", "model", "encoder", "features", "instants", "evaluate_features"}
+#: The rule that judges rare classes again, without their training clips.
+BY_CLASS = "summary"
 #: The rules that set time aside for a test, where timelines were measured on time that was pretrained on.
 HELD_OUT = "index_events index_for_pretraining pretrain_stage2 events"
 CLIPS = "clips/ --published-models none"
@@ -149,15 +151,15 @@ PROJECTS = [
     ("0.13.0", CLIPS, CLASSIFIER),
     ("0.14.0", f"{CLIPS} --model-views rgb", f"finetune evaluate_finetuned {CLASSIFIER}"),  # unequal classes
     ("0.15.0", PATTERNS, CLASSIFIER),
-    ("0.16.0", PATTERNS, ""),
-    ("0.17.0", PATTERNS, ""),
-    ("0.18.0", PATTERNS, ""),
+    ("0.16.0", PATTERNS, BY_CLASS),
+    ("0.17.0", PATTERNS, BY_CLASS),
+    ("0.18.0", PATTERNS, BY_CLASS),
     ("0.18.0", "several/ --table several_labels.csv --configfile several_short.yaml", ""),
-    ("0.19.0", CLIPS, ""),
+    ("0.19.0", CLIPS, BY_CLASS),
     ("0.19.0", RECORDINGS, f"{HELD_OUT} segmentation"),
     ("0.19.0", TRACKS, f"extract_signals {HELD_OUT} segmentation"),
     ("0.19.0", MOTIFS, ""),
-    ("0.19.0", PAIRED_CLIPS, ""),
+    ("0.19.0", PAIRED_CLIPS, BY_CLASS),
     ("0.19.0", "tagged/ --table tags.csv", ""),
 ]
 
@@ -394,6 +396,7 @@ def test_a_refused_run_leaves_an_early_project_as_it_is(project: Callable[[str],
 
 def test_the_videos_are_unpacked_again_or_stay_behind(project: Callable[[str], Project]) -> None:
     finished = project("0.16.0")
+    finished.run("clips/", "--touch")  # accepts its figures by class
     make_all_files_new(finished.folder / "clips")
     assert finished.plan("clips/") == {}
     shutil.rmtree(finished.folder / "clips")

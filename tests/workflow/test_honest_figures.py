@@ -16,8 +16,9 @@ import numpy as np
 import pytest
 import yaml
 
-from cocon.renderer.clip import write_video
+from cocon.renderer.clip import FRAMES_PER_SECOND, write_video
 from cocon.shards.ranges import range_of
+from cocon.video import open_video
 from tests.commands.test_run import cocon_run
 
 RESULTS = Path("results/data")
@@ -75,6 +76,8 @@ class Project:
         self._add(first.label, other, video_of=first)
         self._add("", "", video_of=second)
         self._add("", "", video_of=second, is_link=True)
+        if self.kind == "table":
+            self._add_recoded(third)
         if self.kind == "paired":
             self._add(str(self.random.choice(["", third.label])), other, sensor_of=third)
 
@@ -108,6 +111,14 @@ class Project:
                 self._write_sensor(sensor, 24)
             contents.add(f"sensor {(sensor_of.name if sensor_of else name)}")
         self.clips[name] = Clip(name, label, person, contents)
+
+    def _add_recoded(self, original: Clip) -> None:
+        """Add an unlabelled copy with other bytes, which shows only once its frames are stored."""
+        name = f"recoded{len(self.clips):02}"
+        with open_video(Path("data", f"{original.name}.mp4")) as video:
+            frames = [instant.frame for instant in video.instants(FRAMES_PER_SECOND)]
+        write_video(Path("data", f"{name}.mp4"), frames)
+        self.clips[name] = Clip(name, "", "", original.contents)
 
     def _write_sensor(self, path: Path, samples: int) -> None:
         path.parent.mkdir(exist_ok=True)
@@ -194,8 +205,10 @@ class Project:
             seen = self.contents_of(trained) | self.contents_of(self.read_by_encoders(split))
             counted = [row["id"] for row in predictions if row["split"] == split]
             assert not self.contents_of(counted) & seen
-            # A clip is left out only for a label that was learned, and is then counted beside the figure.
-            learned = self.contents_of([name for name in trained if self.clips[name].label])
+            # A clip is left out only for a learned label or a re-encoded copy, and is counted beside it.
+            learned = self.contents_of(
+                [name for name in trained if self.clips[name].label or "recoded" in name]
+            )
             tested = [row["id"] for row in manifest if row[f"split_{split}"] == "test"]
             new = [name for name in tested if not self.clips[name].contents & learned]
             assert self.contents_of(counted) == self.contents_of(new) != set()

@@ -70,7 +70,7 @@ def assert_card_has_the_interval_of_its_own_split(model: Path) -> None:
 
 def assert_card_has_a_class_mean_only_of_its_own_split(results: Path) -> None:
     config = read_config(results / "model")
-    by_class = ByClass([], [], ClassMean(0.5, Interval(0.2, 0.8, 6), chance=0.5), with_training=False)
+    by_class = ByClass([], [], ClassMean(0.5, Interval(0.2, 0.8, 6), chance=0.5))
     summary = replace(read_summary(results / "summary.json"), by_class=by_class)
     assert "**Mean accuracy per class: 50.0 %" in model_card(config, [], config.finetuned.shares, summary)
     rows = [row | {"all_splits": {"low": 0.4, "high": 0.6, "groups": 30}} for row in config.accuracy]

@@ -1,6 +1,6 @@
 """Recall and precision of each class, and what a threshold on the score would refuse."""
 
-from cocon.evaluation.class_tables import class_note, class_table, threshold_note, threshold_table
+from cocon.evaluation.class_tables import THRESHOLD_NOTE, class_note, class_table, threshold_table
 from cocon.report.inputs import Inputs, Missing, Values
 
 
@@ -10,9 +10,8 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not summary.by_class or not summary.is_main(inputs.pretraining):
         return {}
     return {
-        "warnings": [] if summary.results else summary.warnings,  # otherwise they stand beside the result
         "classes": class_table(summary.by_class),
         "class_note": class_note(summary.by_class),
-        "thresholds": threshold_table(summary.by_class) if summary.by_class.thresholds else [],
-        "threshold_note": threshold_note(summary.by_class),
+        "thresholds": threshold_table(summary.by_class),
+        "threshold_note": THRESHOLD_NOTE,
     }

@@ -106,7 +106,7 @@ def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_ou
     assert read_json(folder / "model.json")["extraction"]["tiny"]["weights"]
 
     setting = Setting(kind="folder", pretrained_on="folder", layers=(1, 1, 1, 1), pixels=44, views=1)
-    by_class = ByClass([], [], ClassMean(0.5, Interval(0.2, 0.8, 6), chance=0.5), with_training=False)
+    by_class = ByClass([], [], ClassMean(0.5, Interval(0.2, 0.8, 6), chance=0.5))
     unequal = replace(read_summary(summary), setting=setting, by_class=by_class)
     assert "Mean accuracy per class" not in card
     assert "**Mean accuracy per class: 50.0 %" in model_card(read_config(folder), [], {}, unequal)
