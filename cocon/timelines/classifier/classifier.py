@@ -129,7 +129,7 @@ class StepClassifier:
             distribution.
         step: seconds from one time step to the next.
         sampling: joins the chunks of a recording into tracks with that step.
-        consequences: for each source of views, a clause on how much worse cross-validation was without it.
+        consequences: for each source of views, a clause on how much worse the test was without it.
         reductions: the dimensionality reductions of the views whose projection keeps all measures.
     """
 

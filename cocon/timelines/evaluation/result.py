@@ -125,7 +125,7 @@ class CurvePoint(Record):
 class Evaluation(Record):
     """The whole of ``events.json``.
 
-    ``held_out`` is ``test`` for the table's test rows, else what the folds of a cross-validation consist of.
+    ``held_out`` is ``test`` for test rows, which a run always has; else what the folds consist of.
     ``background`` has the figures of a timeline in which nothing ever happens. With ``excerpts``, only
     short parts of the recordings are annotated. ``shared_recordings`` have both training and test rows.
     ``seen_views`` are training views that the encoders have seen of held-out groups.

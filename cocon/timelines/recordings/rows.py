@@ -106,7 +106,7 @@ def _check_event(settings: FolderDataset, reading: Reading) -> None:
 
 
 def _of_whole_files(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row]]:
-    """Return the columns and rows of a table without times. It needs no split, since recordings get folds."""
+    """Return the columns and rows of a table without times. It needs no split, since a test is set aside."""
     with folder.open_labels(settings, path) as table:
         if not folder.has_several_splits(settings, table):
             table.find("split")

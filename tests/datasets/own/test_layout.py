@@ -48,7 +48,7 @@ def section(text: str, name: str = "events.csv", **keys: Any) -> FolderDataset:
 
 
 def events(text: str, name: str = "events.csv") -> list[tuple]:
-    return [event[:4] for event in list_untrimmed(section(text, name)).events]
+    return [event[:4] for event in list_untrimmed(section(text, name)).table_events]
 
 
 @pytest.mark.parametrize(

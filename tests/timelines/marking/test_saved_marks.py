@@ -47,7 +47,7 @@ def start_run(table: str | None = None, **choices: Any) -> list[Mark]:
     """Do all that ``cocon run`` does before its jobs, and return the events that these would learn."""
     chosen = Choices(table=Path(table) if table else None, views=GivenViews.of(None, 20), **choices)
     describe_folder(Path("rec"), chosen, load_config(CONFIG), [CONFIG])
-    events = list_untrimmed(read_settings(RESULTS)).events
+    events = list_untrimmed(read_settings(RESULTS)).table_events
     return sorted((f"{event.recording}.csv", event.start) for event in events if event.label == "shake")
 
 
@@ -56,8 +56,8 @@ def unlabelled(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A project of two tracks, with their shard and the features of their measures."""
     folder = tmp_path_factory.mktemp("unlabelled")
     with contextlib.chdir(folder):
-        for name in "ab":
-            write_tracks(f"rec/{name}.csv", [4, 30], seconds=96)
+        for number, name in enumerate("ab"):
+            write_tracks(f"rec/{name}.csv", [4 + number, 30], seconds=96)
         start_run()
         begin_with(RESULTS)
         section = read_settings(RESULTS)
@@ -289,5 +289,5 @@ def test_edits_by_hand_count_in_a_folder_that_has_the_earlier_table(has_next_rou
         assert not list(Path().glob("joined*"))
     shutil.copy(table, "tabs/b.csv")
     start_run("tabs")
-    events = list_untrimmed(read_settings(RESULTS)).events
+    events = list_untrimmed(read_settings(RESULTS)).table_events
     assert sorted(event.label for event in events if event.label != NONE) == ["shake", "twitch"]

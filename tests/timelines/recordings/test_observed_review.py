@@ -56,7 +56,7 @@ def dataset(*beside: str, videos: str = "acc", main: dict | None = None, **keys)
 
 
 def events(settings: FolderDataset) -> list[tuple]:
-    return [event[1:4] for event in list_untrimmed(settings).events if event.label != NONE]
+    return [event[1:4] for event in list_untrimmed(settings).table_events if event.label != NONE]
 
 
 def review(settings: FolderDataset, view: str = "acc") -> str:
