@@ -262,6 +262,9 @@ class Config(Section):
         if not self.datasets[dataset].model_views or self.swept(dataset, SWEPT_VIEWS):
             return []
         followed = self.recipe_of(self.trained_on(dataset)).clip.follows
+        base = self.datasets.get(self.datasets[dataset].based_on)
+        if base and base.model_views == self.datasets[dataset].model_views:
+            followed = ""  # the user has chosen them for the base; this data set then sees whole frames
         faults = list(faults_of_model_views(self.datasets[dataset], self.views_of(dataset), followed))
         if self.recipe_of(dataset).evaluation.saves_finetuned:
             for view in filter(self.datasets[dataset].model_may_use, self.published_views_of(dataset)):
