@@ -4,6 +4,9 @@
 ``--config`` of the last run that has needed it. The options of ``cocon run`` that no file keeps arrive as
 ``--config``. A run that lacks some of these describes its jobs a second time, with them, and so knows whether
 they are the cause of a rerun. A file that was deleted or renamed is not asked for.
+
+Settings that change only evaluations or ``jobs`` may be left out at any time, and a key of ``--config`` may
+be given another value. A dry run says that the run would stop.
 """
 
 import json
