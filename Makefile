@@ -182,6 +182,7 @@ format: .venv/dev
 schema: .venv/run
 	$(BIN)/cocon schema --output workflow/schemas/config.schema.json --defaults config/config.default.yaml \
 		--manual docs/configuration.md
+	$(BIN)/python docs/commands.py
 
 # Keeps every pin that still fits; newer versions: make lock UPGRADE=--upgrade, or UPGRADE='--upgrade-package av'.
 # The same versions on every system, Python and GPU; torchvision alone needs another torch, with its own CUDA.
@@ -200,7 +201,7 @@ lock: .venv-lock/ready
 
 ## docs: builds the manual as a site, in site/
 # Fails on a link that leads nowhere, also to a heading. (With --quiet it would not: warnings are not counted then.)
-docs: .venv-docs/ready .venv/run
+docs: .venv-docs/ready
 	$(DOCS)/mkdocs build --strict
 	@echo "$(CURDIR)/site/index.html"
 

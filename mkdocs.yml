@@ -5,6 +5,7 @@ docs_dir: docs
 site_dir: site
 hooks: [docs/site_hooks.py]
 exclude_docs: |
+  commands.py
   site_hooks.py
   figures/
   __pycache__/

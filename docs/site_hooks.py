@@ -2,8 +2,6 @@
 
 import posixpath
 import re
-import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -28,8 +26,6 @@ ROOT_FILES = {
     "workflow/rules/encoders.smk": "workflow/rules/encoders.smk",
     "workflow/rules/evaluation.smk": "workflow/rules/evaluation.smk",
 }
-#: whose options the site shows below docs/commands.md
-_COMMANDS = ("run", "predict", "adapt", "search", "suggest", "embed", "plan")
 _LINK = re.compile(r"(?<=\]\()([^)#:\s]+)(?=[)#])")
 _CODE = re.compile(r"`[^`]+`")
 #: as docstrings name functions and classes
@@ -48,8 +44,6 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
     """Links as the site has them; pipes in the code of a table, which GitHub wants escaped, as they are."""
-    if page.file.src_uri == "commands.md":
-        markdown += "\n## Options\n" + "".join(map(_options_of, _COMMANDS))
     sources = {name: source for source, name in ROOT_FILES.items()}
     folder = posixpath.dirname(sources[page.file.src_uri]) if page.file.src_uri in sources else "docs"
     lines = _LINK.sub(lambda link: in_site(folder, link[1]), markdown).split("\n")
@@ -57,14 +51,6 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
         _CODE.sub(lambda code: code[0].replace("\\|", "|"), line) if line.startswith("|") else line
         for line in lines
     )
-
-
-def _options_of(command: str) -> str:
-    # The environment of the site lacks what the commands import.
-    python = Path(__file__).parents[1] / ".venv/bin/python"
-    arguments = [str(python) if python.exists() else sys.executable, "-m", "cocon", command, "--help"]
-    text = subprocess.check_output(arguments, cwd=Path(__file__).parents[1], text=True)
-    return f"\n### cocon {command}\n\n```text\n{text}```\n"
 
 
 def on_page_content(html: str, **_: Any) -> str:

@@ -1,7 +1,7 @@
 """What somebody sees who types ``cocon`` for the first time."""
 
 import re
-from importlib.util import find_spec
+import runpy
 from pathlib import Path
 
 import pytest
@@ -33,13 +33,11 @@ def test_the_help_begins_with_the_commands_of_daily_use(capsys: pytest.CaptureFi
     assert shown(capsys) == (2, text)
 
 
-def test_every_command_is_in_the_help_or_in_the_manual(
-    capsys: pytest.CaptureFixture[str], repository: Path
-) -> None:
-    assert all(find_spec(command.module) for command in all_commands().values())
-    page = (repository / "docs" / "commands.md").read_text()
-    in_manual = re.findall(r"`(?:cocon )?(\w+)", page)
-    assert set(all_commands()) - {*listed(shown(capsys, "--help")[1]), *in_manual} == set()
+def test_the_manual_has_the_help_of_every_command(repository: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "40")  # the page does not depend on the terminal
+    page = runpy.run_path(str(repository / "docs" / "commands.py"))["page"]()
+    assert set(re.findall(r"^### cocon (\w+)$", page, re.M)) == set(all_commands())
+    assert (repository / "docs" / "commands.md").read_text() == page, "run `make schema`"
 
 
 @pytest.mark.parametrize("command", ["index", "schema"])
