@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import torch
 import yaml
 from openpyxl import Workbook
 from packaging.requirements import Requirement
@@ -42,6 +43,7 @@ from tests import observed_clips, warm
 from tests.conftest import REPOSITORY
 from tests.inference.project import write_video
 from tests.test_documents import documents, targets
+from tests.training.foreign_files import of_dpc
 from tests.workflow.conftest import (
     official_lists,
     shipped_with_few_shards,
@@ -205,6 +207,8 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for row in (folder / "table.csv").read_text().splitlines():
         workbook.active.append(row.split(",")[:2])
     workbook.save(folder / "actions.xlsx")
+    (folder / "weights").mkdir()
+    torch.save({"state_dict": of_dpc()}, folder / "weights" / "dpc.pth.tar")
     official_lists(folder, "data/{}/lists", takes=40)
     interactions = folder / "data" / "ut_interaction"
     for number in range(40):
@@ -287,7 +291,7 @@ def test_settings_are_planned_as_they_stand(
     assert not wrong_with(command)
     files = command.partition(" --configfile ")[2].split()
     assert file in files
-    (target,) = TARGET.findall(command) or ["eval_videos"]
+    files = [name for name in files if name != "config/miniature.yaml"]  # the lists lack its classes
     monkeypatch.chdir(clone)
     if SETTINGS[text] == RELEASED.name:  # today's block of this name has changed since
         (tmp_path / file).write_text(text)
@@ -305,7 +309,8 @@ def test_settings_are_planned_as_they_stand(
     add_variants(config)
     if config.variants:
         project.paths = SharedPaths(project)
-    plan(project, target)
+    for target in TARGET.findall(command) or ["eval_videos"]:
+        plan(project, target)
 
 
 def test_python_is_python_and_finds_what_it_imports() -> None:

@@ -36,8 +36,8 @@ a saved table lacks the columns that CoCon does not read, and has these of its o
   accepted_label   the label as it was saved; if label differs, the row is dated by the file's last change,
                    or in a run's folder of tables directly after the answer that it changes
   carried_over     marks the rows of recordings from earlier rounds, which are no second opinion
-  cocon_project    keeps the table out of other projects with the same names of videos, unless it is their
-                   --table"""
+  cocon_project    keeps the table out of other projects with the same names of videos, unless you give it
+                   to `cocon run --table`"""
 _EXAMPLE = """a round of labelling:
   cocon run videos/
   cocon suggest results/videos -n 20 --output label.html
