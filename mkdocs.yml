@@ -14,49 +14,35 @@ use_directory_urls: false # the site also opens from a disk
 
 nav:
   - Overview: index.md
-  - Guide:
-      - What CoCon does: introduction.md
-      - Your own clips: own_videos.md
-      - Read the report: report.md
-      - Classes, labels and explanations: several_labels.md
-      - Improve a result: improve.md
-      - Label fewer videos: few_labels.md
-      - Use a model on another camera: another_camera.md
-      - Your own recordings: own_recordings.md
-      - Other modalities: own_signals.md
-      - A model of RGB alone: rgb_alone.md
-      - Persons, labelled videos and streams: watch.md
-      - A model in your own program: serve.md
+  - Start: introduction.md
+  - Your data:
+      - Train on clips: own_videos.md
+      - Train on recordings: own_recordings.md
+      - Sensors and tracks: own_signals.md
+      - Use a model: predict.md
+      - Deploy a model: deploy.md
+  - Research:
+      - Reproduce the paper: reproduce_paper.md
+      - Run a study: study.md
       - Your own code: plugins.md
-      - The paper's pipeline: reproduce_paper.md
-      - When something fails: troubleshooting.md
-  - Results:
-      - Accuracy: results.md
+  - Running:
+      - Clusters: cluster.md
+      - Reruns: reruns.md
+      - Training and GPUs: training.md
+      - Troubleshooting: troubleshooting.md
+  - How it works:
+      - The method: method.md
+      - Views: views.md
+      - Evaluation: evaluation.md
+      - Results: results.md
       - Speed: speed.md
-  - Limits: limits.md
+      - Limits: limits.md
   - Reference:
-      - Installation and commands: commands.md
-      - Configuration: configuration.md
+      - Input formats: inputs.md
+      - Output formats: outputs.md
+      - Commands: commands.md
+      - Settings: configuration.md
       - Python API: api.md
-      - Glossary: glossary.md
-      - Input and output:
-          - Datasets: datasets.md
-          - Annotation formats: annotations.md
-          - Tracks and sensors: signals.md
-          - Predictions and search: predict.md
-          - Output files: outputs.md
-          - Shards: shard_format.md
-      - Methods:
-          - Extraction: extraction.md
-          - Backends: backends.md
-          - Pretrained models: published_models.md
-          - The method: method.md
-          - Evaluation: evaluation.md
-          - Timelines: events.md
-      - Running:
-          - Reruns: reruns.md
-          - Training and GPUs: training.md
-          - Clusters and large datasets: cluster.md
   - Project:
       - Contributing: contributing.md
       - The packages: packages.md

@@ -23,7 +23,7 @@ recipes:
         reference_fps: 30         # flow per 1/30 s, whatever the frame rate
         compute_short_side: 120   # px at which the flow is computed; 0: the video's own size
         bound: 8                  # flow is clipped to +-8 px at stored size
-        tvl1: {preset: fast}      # or exact: see docs/extraction.md
+        tvl1: {preset: fast}      # or exact: see docs/views.md
       mask:
         short_side: 72
         selfie:

@@ -64,4 +64,4 @@ if __name__ == "__main__":
         for video, frames in with_h5py(path):
             print(video, frames.shape, f"mean {frames.mean():.1f}")
     else:
-        print(f"docs/shard_format.md describes {codec}")
+        print(f"docs/outputs.md describes {codec}")

@@ -58,7 +58,7 @@ SPAN = re.compile(r"`((?:cocon|view-extractors|snakemake|make|python) [^`]+)`")
 #: the first line of a block of settings: the name of its file, and the command that reads it
 HEADING = re.compile(r"# (\w+\.yaml): (.+)\n")
 #: the programs of others, whose arguments are theirs
-OTHERS = {"apptainer", "conda", "docker", "export", "mkdir", "mv", "pre-commit", "rsync"}
+OTHERS = {"apptainer", "cd", "conda", "docker", "export", "git", "mkdir", "mv", "pre-commit", "rsync"}
 #: what stands for something of the reader, with an example
 PLACEHOLDERS = {
     "N": "1",

@@ -81,7 +81,7 @@ def test_a_shard_is_read_with_and_without_cocon(
 def test_a_shard_of_dct_is_read_with_cocon(tmp_path: Path) -> None:
     done = run("read_a_shard.py", str(recorded("dct", tmp_path / "00000.h5")))
     assert done.stdout.startswith("45x70 (2, 45, 70, 3) mean ")
-    assert done.stdout.endswith("docs/shard_format.md describes dct\n")
+    assert done.stdout.endswith("docs/outputs.md describes dct\n")
 
 
 def test_the_table_of_jigsaws(tmp_path: Path) -> None:

@@ -37,7 +37,7 @@ DISTRIBUTIONS = {
     "sklearn": "scikit-learn",
     "yaml": "pyyaml",
 }
-#: installed with numba; with snakemake; with torch for GPUs; with a backend, as docs/backends.md says
+#: installed with numba; with snakemake; with torch for GPUs; with a backend, as docs/views.md says
 OTHERS = {
     "certifi",
     "llvmlite",

@@ -44,7 +44,7 @@ BOUND = 20.0
 SECONDS = 3.0
 #: pairs of the smaller batches
 SMALLER = (30, 120)
-#: bytes that a pixel moves in an iteration: four per launch, see docs/extraction.md
+#: bytes that a pixel moves in an iteration: four per launch, see docs/views.md
 TRAFFIC = 12
 Pictures = list[np.ndarray]
 

@@ -10,7 +10,7 @@ The image is that of baseline JPEG (ITU-T T.81, JFIF), in 45 % more bytes:
 
 The coefficients are ordered by frequency, 8 * vertical + horizontal, then by plane (Y, Cb, Cr) and block.
 Those of frequency 0 are differences from the previous block of the plane. The header, which
-``docs/shard_format.md`` describes, is followed by the number of coefficients outside -127 to 127 (uint32),
+``docs/outputs.md`` describes, is followed by the number of coefficients outside -127 to 127 (uint32),
 the position (uint32) and value (int16) of each of them, and one LZ4 block of all coefficients as int8, with 0
 for those listed. Cb and Cr are upsampled as in libjpeg: in each direction 3/4 of the nearer and 1/4 of the
 farther sample.

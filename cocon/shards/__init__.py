@@ -1,4 +1,4 @@
-"""The HDF5 shard format: one file per view and shard (see docs/shard_format.md)."""
+"""The HDF5 shard format: one file per view and shard (see docs/outputs.md)."""
 
 from cocon.shards.format import VideoInfo, VideoRecord, shard_of
 from cocon.shards.reader import Shard, ShardSet

@@ -1,4 +1,4 @@
-"""Encodes and decodes the frames of shards, as ``docs/shard_format.md`` specifies.
+"""Encodes and decodes the frames of shards, as ``docs/outputs.md`` specifies.
 
 The first byte of an encoded picture identifies its codec.
 

@@ -1,6 +1,6 @@
 """The parts of a shard: the rows of its video table, its open file, and its checksummed header.
 
-``docs/shard_format.md`` is the specification; the codecs are in :mod:`cocon.shards.codecs`.
+``docs/outputs.md`` is the specification; the codecs are in :mod:`cocon.shards.codecs`.
 """
 
 import io

@@ -6,7 +6,7 @@ Example::
         for frame_HW3 in video:
             ...
 
-``docs/extraction.md`` lists how unusual files are handled, and why.
+``docs/views.md`` lists how unusual files are handled, and why.
 """
 
 from cocon.video.decoder import Instant, VideoReader, decode, open_video

@@ -84,7 +84,7 @@ def test_what_is_no_picture_is_refused() -> None:
 
 
 def test_heatmaps_follow_the_specification() -> None:
-    """The formula of docs/shard_format.md: several persons, keypoints beyond the border, nobody."""
+    """The formula of docs/outputs.md: several persons, keypoints beyond the border, nobody."""
     counts, height, width, sigma = [2, 0, 1, 3], 9, 13, 1.3
     persons = rng.uniform((-0.3, -0.3, -0.2), (1.3, 1.3, 1.2), (sum(counts), 17, 3)).astype(np.float32)
     expected = np.zeros((len(counts), height, width, 17))

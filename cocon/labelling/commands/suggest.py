@@ -37,7 +37,7 @@ a saved table lacks the columns that CoCon does not read, and has these of its o
                    or in a run's folder of tables directly after the answer that it changes
   carried_over     marks the rows of recordings from earlier rounds, which are no second opinion
   cocon_project    keeps the table out of other projects with the same names of videos, unless you give it
-                   to `cocon run --table`"""
+                   to `cocon run` as its table"""
 _EXAMPLE = """a round of labelling:
   cocon run videos/
   cocon suggest results/videos -n 20 --output label.html

@@ -1,6 +1,6 @@
 """Reads and writes annotations of recordings, as BORIS, ELAN, Label Studio and other tools export them.
 
-``docs/annotations.md`` says what is read of each format.
+``docs/inputs.md`` says what is read of each format.
 """
 
 import importlib

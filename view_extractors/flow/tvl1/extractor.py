@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Tvl1(FlowExtractor):
-    """TV-L1 flow (Zach, Pock and Bischof 2007; Sánchez et al. 2013) in our own code, see docs/extraction.md.
+    """TV-L1 flow (Zach, Pock and Bischof 2007; Sánchez et al. 2013) in our own code, see docs/views.md.
 
     On a CPU each thread takes a part of the pairs. On a GPU many are computed at once, and results are
     pending.
