@@ -127,10 +127,24 @@ class _Chooser:
         if not self._classes:
             is_first_run = self._remembers and not ids and new >= self._recordings.keys()
             return self._quarters(new, TEST_ONE_IN - 1) if is_first_run else ids
-        ids = self._with_test(ids, new, kept)
+        ids = self._with_whole_groups(self._with_test(ids, new, kept), kept)
         if self.tested(ids) or not all(map(self.is_annotated, ids - self.relatives(ids))):
             return ids
         return self._with_test(ids, set(self._recordings), kept)
+
+    def _with_whole_groups(self, ids: set[str], kept: set[str]) -> set[str]:
+        """Choose again if only ranges can be tested since new groups join set-aside recordings to others.
+
+        That repeats the pretraining, but the user has named the groups to be tested on unseen ones.
+        """
+        whole = ids - self.relatives(ids)
+        divided = {name for group in self._groups if group & whole and not group <= ids for name in group}
+        tested = self.tested(ids)
+        if not divided or tested <= self._recordings.keys():
+            return ids
+        others = {name for name in ids if range_of(name)[0] not in divided}
+        chosen = self._with_test(others, set(self._recordings), kept)
+        return chosen if self.tested(chosen) & self._recordings.keys() else ids
 
     def _kept_for_pretraining(self, ids: set[str], needed: Iterable[Collection[str]]) -> set[str]:
         """Return one recording of each set that does not have all."""

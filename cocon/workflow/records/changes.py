@@ -11,7 +11,14 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION
 from cocon.datasets.own.class_names import renamed_classes
 from cocon.text.words import counted
 
-_PURPOSES = {TRAIN: "to train", VALIDATION: "to validate", TEST: "to test", UNUSED: "unused"}
+_SET_ASIDE = "set aside"
+_PURPOSES = {
+    TRAIN: "to train",
+    VALIDATION: "to validate",
+    TEST: "to test",
+    _SET_ASIDE: "set aside for the test",
+    UNUSED: "unused",
+}
 
 _Change = tuple[str, Sequence[str]]
 """What has happened, and to which clips or recordings."""
@@ -24,7 +31,11 @@ def changes_since_last_run(comparison: Comparison) -> list[str]:
     noun = "recording" if settings.untrimmed else "clip"
     phrases = []
     if new := comparison.new:
-        roles = Counter(known.use.role for known in new)
+        set_aside = set(comparison.today.set_aside)
+        roles = Counter(
+            _SET_ASIDE if known.use.role == TRAIN and known.id in set_aside else known.use.role
+            for known in new
+        )
         purposes = ", ".join(f"{roles[role]:,} {text}" for role, text in _PURPOSES.items() if roles[role])
         phrases.append(f"{counted(len(new), f'new {noun}')} ({purposes}): {named(known.id for known in new)}")
     if gone := comparison.gone:

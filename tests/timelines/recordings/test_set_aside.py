@@ -14,6 +14,7 @@ from cocon.timelines.recordings import recording
 from cocon.timelines.recordings.events import Event
 from cocon.timelines.recordings.listing import Untrimmed, list_untrimmed
 from cocon.video import Span
+from cocon.workflow.records.changes import changes_since_last_run
 
 LEDGER = Path("results/known_files.json")
 
@@ -36,13 +37,17 @@ def marks(names: Iterable[str], label: str = "x") -> list[str]:
     return [f"{name}.mp4,{start},{start + 2},{label}" for name in names for start in (10, 35, 60, 85)]
 
 
+def settings_with(**keys: Any) -> FolderDataset:
+    keys |= {"kind": "folder", "recipe": "r", "shards": 1, "videos": "rec", "untrimmed": True}
+    return FolderDataset.model_validate(keys | {"known_files": LEDGER})
+
+
 def run(rows: Iterable[str] = (), columns: str = "", **keys: Any) -> Untrimmed:
     """List the recordings and note them, as a run does. Its jobs list them again."""
     if rows:
         Path("t.csv").write_text("\n".join([f"video,start,end,label{columns}", *rows]))
         keys |= {"table": "t.csv", "unmarked": "background"}
-    keys |= {"kind": "folder", "recipe": "r", "shards": 1, "videos": "rec", "untrimmed": True}
-    settings = FolderDataset.model_validate(keys | {"known_files": LEDGER})
+    settings = settings_with(**keys)
     found = list_untrimmed(settings)
     write_ledger(LEDGER, Ledger(files=Comparison.of(settings, found).today))
     again = list_untrimmed(settings)
@@ -85,6 +90,29 @@ def test_groups_stay_whole_and_the_training_keeps_a_rare_class() -> None:
         rows = [*marks("abcd"), f"{rare}.mp4,1,2,rare"]
         found = run([f"{row},{'anna' if row[0] in 'ab' else 'bob'}" for row in rows], ",group")
         assert measured_on(found) == set("cd" if rare == "a" else "ab")
+
+
+@pytest.mark.parametrize("has_labels", [True, False])
+@pytest.mark.parametrize("groups", [("ab", "cd"), ("ac", "bd"), ("abcd", "efgh"), ("ae", "bf", "cg", "dh")])
+def test_groups_that_are_named_later_are_tested_whole(groups: tuple[str, ...], has_labels: bool) -> None:
+    names = "".join(groups)
+    film(names)
+    run(marks(names) if has_labels else ())
+    found = run([f"{row},{group}" for group in groups for row in marks(group)], ",group")
+    assert measured_on(found) in map(set, groups)
+    assert not measured_on(found) & found.pretrained_on("1")
+
+
+def test_a_new_recording_that_is_set_aside_is_not_announced_for_the_training() -> None:
+    film("a")
+    run(marks("a"))
+    film("b")
+    Path("t.csv").write_text("\n".join(["video,start,end,label", *marks("ab")]))
+    settings = settings_with(table="t.csv", unmarked="background")
+    found = list_untrimmed(settings)
+    assert measured_on(found) == {"b"}
+    changes = changes_since_last_run(Comparison.of(settings, found))
+    assert changes == ["1 new recording (1 set aside for the test): b"]
 
 
 def test_a_single_recording_is_tested_on_a_quarter_and_its_copy_is_not_learned() -> None:
