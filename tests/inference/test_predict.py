@@ -274,6 +274,8 @@ def test_copies_of_training_videos_are_counted_and_left_out(
     out = capfd.readouterr().out
     assert re.findall(r"accuracy (\S+) % of (\d)", out) == [("50.0", "2")]
     assert "left out: 2 videos that the model was trained on" in out
+    _, *written = (line.split(",") for line in Path("x.csv").read_text("utf-8-sig").splitlines())
+    assert {row[0] for row in written if row[-1]} == {"new/a.mp4", "new/b.MOV"}
     assert not re.search(r"\d_\d|videos|\.mp4", Path("model/learned.json").read_text())
 
 

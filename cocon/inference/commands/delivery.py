@@ -36,7 +36,7 @@ class Layout(NamedTuple):
     Attributes:
         per_person: whether each person has a result.
         user_columns: the further columns of the tables of videos, such as animal and treatment.
-        true: by the id of a video, its true label if it has one; empty unless whole videos are evaluated.
+        true: by the id of a video, its true label if it counts; empty unless whole videos are evaluated.
     """
 
     per_person: bool

@@ -13,7 +13,7 @@ import contextlib
 import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, compress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -62,7 +62,8 @@ _RULES = """true labels, for --evaluate:
   A table is read as in training, with the training's --column where it has those columns. Rows with the
   split none are left out, and of several splits the first counts. Its videos may lie in a folder beside it;
   those of a published list may lie anywhere below the list's folder, or below the working folder that holds
-  it. A second label is refused for a model of one label. A .csv of whole videos gains the column true_label.
+  it. A second label is refused for a model of one label. A .csv of whole videos gains the column true_label,
+  which is empty for the videos that are left out.
 
 kept results:
   Another threshold, duration, time bin or further output computes nothing. Another model, --labels, --fast,
@@ -341,7 +342,10 @@ def _label_reader(args: argparse.Namespace, model: Model | None) -> ModelReader:
 def _evaluation(
     args: argparse.Namespace, videos: Sequence[Video], predictor: Predictor, model: Model | None
 ) -> tuple[Callable[[Results], str], TrueLabels]:
-    """Return a function that scores results, and the true labels. These are read now, so a fault shows."""
+    """Return a function that scores results, and the true labels that count.
+
+    The labels are read now, so a fault shows early.
+    """
     from cocon.inference.metrics import (
         classification_metrics,
         describe,
@@ -363,18 +367,18 @@ def _evaluation(
         annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
         return lambda results: scored_timelines(annotated, results, classes, learned).describe(), {}
     true = replace(_label_reader(args, model), classes=classes).of_videos(videos)
+    is_learned = predictor.model.learned_among(videos) if predictor.model else None
     true_by_id = {video.id: label for video, label in zip(videos, true, strict=True)}
+    true_by_id |= dict.fromkeys(video.id for video in compress(videos, is_learned or ()))
     if predictor.label_thresholds:
 
         def figures(results: Results) -> str:
-            is_learned = predictor.model.learned_among(videos) if predictor.model else None
             return ScoredLabelSets.of(videos, true, results, classes, is_learned).describe()
 
         return figures, true_by_id
 
     def accuracies(results: Results) -> str:
         predicted = [result.label for result in results]
-        is_learned = predictor.model.learned_among(videos) if predictor.model else None
         groups = true_groups(videos, true)
         text = describe(classification_metrics(true, predicted, classes, is_learned, groups))
         if args.threshold:
