@@ -3,6 +3,7 @@
 import argparse
 import json
 import logging
+import os
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
@@ -112,6 +113,10 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
         table = getattr(section, "table", None)
         if keys := chosen_keys(config, name, choices):
             overrides[name] |= keys
+            if "table" in keys and Path(keys["table"]) in map(Path, config.made.replaced.values()):
+                # A kept run reads its copy for the path as it spells it, but the user asks for today's table.
+                folder, file = os.path.split(keys["table"])
+                overrides[name]["table"] = os.path.join(folder, os.curdir, file)
             if "columns" in keys:  # sections are merged, so a key that is reset has to be named
                 overrides[name]["columns"] = Columns.model_validate(keys["columns"]).model_dump(mode="json")
         elif choices.table and not (table and table.resolve() == choices.table.resolve()):

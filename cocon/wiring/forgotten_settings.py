@@ -25,6 +25,7 @@ from snakemake.logging import logger
 
 from cocon.config import flat, merged
 from cocon.config.advised_commands import OPTIONS_OF_KEYS
+from cocon.config.schema import FolderDataset
 from cocon.config.sweeps import add_variants
 from cocon.config.under_snakemake import different
 from cocon.errors import CoConError, ConfigError, OutputError
@@ -201,6 +202,12 @@ class ForgottenSettings:
 
     def _new_project(self, files: Sequence[str], changes_as_json: str) -> Project:
         config = settings_with(self._workflow, list(map(Path, files)), json.loads(changes_as_json))
+        # A kept run brings its copy of an edited table, but an edit is no forgotten setting.
+        for name, section in config.datasets.items():
+            if isinstance(section, FolderDataset) and section.table:
+                table = Path(config.made.as_named(section.table))
+                if table.is_file():
+                    config.datasets[name] = section.model_copy(update={"table": table})
         add_variants(config)
         project = Project(config)
         project.records = self._project.records

@@ -11,8 +11,11 @@ from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_guide import Choices
 from cocon.commands.run_settings import with_settings_of_targets
 from cocon.commands.run_tables import one_table
+from cocon.config import kept
+from cocon.config.defaults import defaults_in_use
 from cocon.config.load import load_config
 from cocon.config.schema import FolderDataset
+from cocon.config.schema.made import Made
 from cocon.datasets.labels.split_lists import splits_of_lists
 from cocon.datasets.registry import list_videos
 from cocon.errors import ConfigError, DatasetError
@@ -90,6 +93,22 @@ def test_a_dry_run_takes_a_separator_back() -> None:
     options = Namespace(config=None, configfile=[], targets=["videos"])
     config = with_settings_of_targets(cli, options, Choices(columns={"separator": ""}, dry_run=True))
     assert not config.datasets["videos"].is_multi_label
+
+
+@pytest.mark.parametrize("is_named", [True, False])
+def test_a_kept_run_reads_its_copy_unless_the_edited_table_is_named(is_named: bool) -> None:
+    table = Path("t.csv")
+    copy = Path("files/t.csv")
+    copy.parent.mkdir()
+    copy.write_text("video,label\na_0_1.mp4,x\nb_0_1.mp4,y\n")
+    table.write_text("video,label\na_0_1.mp4,x\nb_0_1.mp4,y\nc_0_1.mp4,x\nd_0_1.mp4,y\n")
+    begin(table)
+    then = load_config(CONFIG, Path("videos.yaml"))
+    made = Made(copies={"t.csv": copy}, defaults={"videos": defaults_in_use(then, "videos")})
+    Path("kept.yaml").write_text(kept.as_text(kept.settings_of(then, ["videos"], ()), made))
+    options = Namespace(config=None, configfile=[Path("kept.yaml")], targets=["eval_videos"])
+    config = with_settings_of_targets(cli, options, Choices(table=table if is_named else None))
+    assert config.datasets["videos"].model_dump()["table"].samefile(table if is_named else copy)
 
 
 def test_an_edited_list_counts_but_a_dry_run_changes_nothing() -> None:

@@ -182,3 +182,14 @@ def test_on_a_cluster_it_stops_before_any_submission(
     output = project.fail("--workflow-profile", str(REPOSITORY / "profiles/slurm"), *given("long.yaml"))
     assert f"{STOP} long.yaml" in output
     assert "sbatch" not in calls.read_text()
+
+
+def test_an_edited_table_is_no_forgotten_setting_of_a_kept_run(project: Workflow):
+    project.run("results/mine/manifest.csv", "--force", "--configfile", *FILES)
+    kept = max(project.folder.glob("results/mine/runs/*/settings.yaml"))
+    project.run(TARGET, "--touch", "--configfile", str(kept))
+    write_table(project.folder, ["a,x,test", "b,y,test", "c,x,train", "d,y,train"])
+    output = project.run("-n", *given())
+    assert jobs_in(output)["pretrain_stage2"] == 1
+    assert STOP not in output
+    assert STOP in project.run("-n", *given("long.yaml"))
