@@ -119,7 +119,7 @@ def describe(
         f"{counted(len(parts), 'recording')}; {duration(background)} of unmarked time is background"
     )
     if stored - known >= 1:
-        line += f"; {duration(stored - known)} is unknown and used only for pretraining"
+        line += f"; {duration(stored - known)} is unknown, and no classifier learns from it"
         if reasons:
             line += f" ({'; '.join(reasons)})"
     if settings.unmarked == "auto" and parts:

@@ -91,7 +91,7 @@ def test_unmarked_time_is_background_and_a_recording_without_rows_is_unknown() -
     assert events(found, "a") == []
     assert found.summary.startswith(
         "2 events of 2 behaviours in 1 recording; 17 s of unmarked time is background; "
-        "2 min 0 s is unknown and used only for pretraining (2 recordings without labels)"
+        "2 min 0 s is unknown, and no classifier learns from it (2 recordings without labels)"
     )
 
 

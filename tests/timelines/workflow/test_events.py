@@ -82,7 +82,7 @@ def jumps(segments: list) -> np.ndarray:
 def test_one_behaviour_is_enough_and_unmarked_movement_is_background(project: tuple[Path, str]) -> None:
     _, output = project
     assert "7 events of 1 behaviour in 3 recordings; 1 min 30 s of unmarked time is background" in output
-    assert "24 s is unknown and used only for pretraining (1 recording without labels)" in output
+    assert "24 s is unknown, and no classifier learns from it (1 recording without labels)" in output
     assert "Timelines: 2 events in 24 s of 1 recording, kept for the test" in output
     assert "day3@0.000-" in Path("results/rec/pretraining.csv").read_text()
     for page in ("report.html", "model/README.md"):
