@@ -7,7 +7,7 @@ of three quarters of the training groups, and is tested on the fourth; no test v
 one class with 6 clips against up to 120 of all others, and each class takes its turn. In a long tail, the
 classes have from 2 clips to all. "Score" is the mean score with every class counting the same, so it should
 be near the mean recall. "Worst label" is the largest gap between a label's mean score and its share of right
-answers. "Events held out" is the recall on held-out training clips, which a report counts for a rare class.
+answers. "Events held out" is the recall on held-out training clips.
 Nothing is extracted or trained. The last line is one JSON object.
 """
 
