@@ -9,8 +9,8 @@ from pathlib import Path
 from cocon.classifiers.clips.direction import oriented
 from cocon.config.load import parse_settings
 from cocon.datasets.few_labels import with_labels
-from cocon.datasets.labelled_split import dataset_name, groups_in
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.labelled_split import groups_in
+from cocon.datasets.manifest import dataset_name, read_manifest
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import write_result
 from cocon.evaluation.settings import EvaluateSettings

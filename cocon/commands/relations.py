@@ -5,8 +5,7 @@ from collections.abc import Mapping
 
 from cocon.commands.arguments import add_views_of_split, gate_of, parse_inputs
 from cocon.config.load import parse_settings
-from cocon.datasets.labelled_split import dataset_name
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.manifest import dataset_name, read_manifest
 from cocon.evaluation.relations import relate
 from cocon.evaluation.settings import RelationsSettings
 from cocon.features.clips.table import Features, read_views

@@ -102,7 +102,6 @@ def run(args: argparse.Namespace) -> None:
 def _draw(args: argparse.Namespace, paths: Sequence[Path]) -> None:
     """Draw the views of the named video, or of the first that has a frame."""
     from cocon.report.contact_sheet import write_sheet
-    from cocon.report.view_video import write_view_video
 
     suffix = args.output.suffix.lower()
     if suffix not in (".png", ".mp4"):
@@ -126,6 +125,8 @@ def _draw(args: argparse.Namespace, paths: Sequence[Path]) -> None:
         if suffix == ".png":
             write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
         else:
+            from cocon.report.view_video import write_view_video  # it needs SciPy, which a sheet does not
+
             warn_if_given(args, "--frames", "a video has all frames")
             write_view_video(paths, video, args.output, height=args.height)
     say(args.output)

@@ -90,11 +90,6 @@ def labelled_split(videos: Sequence[Video], name: str, *, need_test: bool = True
     return Split(name, classes, train, test)
 
 
-def dataset_name(manifest: Path) -> str:
-    """Return the name of a manifest's data set, such as "demo" for results/demo/manifest.csv."""
-    return manifest.resolve().parent.name
-
-
 def groups_in(manifest: Path) -> dict[str, str]:
     """Return the group of each video in a manifest, by id. It is empty for a video without a group."""
     return {video.id: video.group for video in read_manifest(manifest)}

@@ -222,6 +222,11 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
             writer.writerow([spreadsheet_cell(str(cell)) for cell in row])
 
 
+def dataset_name(manifest: Path) -> str:
+    """Return the name of a manifest's data set, such as "demo" for results/demo/manifest.csv."""
+    return manifest.resolve().parent.name
+
+
 def read_manifest(path: Path) -> list[Video]:
     """Read what :func:`write_manifest` wrote, or a table made by hand with the same columns.
 

@@ -24,8 +24,7 @@ from cocon.data.framing import shards_of_box
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.data.signal_clips import open_view
 from cocon.datasets.few_labels import with_labels
-from cocon.datasets.labelled_split import dataset_name
-from cocon.datasets.manifest import VALIDATION, Video, read_manifest, videos_of
+from cocon.datasets.manifest import VALIDATION, Video, dataset_name, read_manifest, videos_of
 from cocon.errors import ConfigError
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
 from cocon.evaluation.convergence import CONVERGED, has_converged

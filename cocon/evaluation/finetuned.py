@@ -7,8 +7,8 @@ import torch
 
 from cocon.config.schema import Finetune
 from cocon.data.signal_clips import open_view
-from cocon.datasets.labelled_split import dataset_name, labelled_split
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.labelled_split import labelled_split
+from cocon.datasets.manifest import dataset_name, read_manifest
 from cocon.errors import CheckpointError
 from cocon.evaluation.classifier import class_probabilities, load_classifier
 from cocon.evaluation.metrics import Result

@@ -10,8 +10,7 @@ from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet, training_weights
 from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, UNTAUGHT
 from cocon.datasets.few_labels import with_labels
-from cocon.datasets.labelled_split import dataset_name
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.manifest import dataset_name, read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
 from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted, read_teachers, scores_of, tradeoff_of

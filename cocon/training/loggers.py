@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from cocon.datasets.labelled_split import dataset_name
+from cocon.datasets.manifest import dataset_name
 from cocon.errors import ConfigError
 from cocon.files import full_disk_named
 from cocon.installation import failed_import, how_to_install

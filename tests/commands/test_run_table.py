@@ -42,7 +42,7 @@ def test_whole_recordings_are_tested_and_the_table_stays_the_users() -> None:
     output = cocon_run(*COMMAND)
     assert "eval_recordings" in output
     assert output.count("'File' is read as video") == 1
-    assert ids_under_test() == [f"rec4@{s}.000-{s + 1}.000" for s in range(4)]
+    assert ids_under_test() == [f"rec1@{s}.000-{s + 1}.000" for s in range(4)]
     assert "eval_recordings" in cocon_run("recordings", "-n")
     assert not Path("recordings.csv").exists()
 

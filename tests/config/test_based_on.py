@@ -32,11 +32,12 @@ def settings(*files: Path, lenient: bool = False, **keys: Any) -> Config:
 
 @pytest.mark.parametrize("files", [(), (MINIATURE,)])
 @pytest.mark.parametrize("name", ["ucf101", "hmdb51"])
-def test_our_recipe_has_the_papers_frames_clips_networks_and_epochs(files: tuple[Path], name: str) -> None:
+def test_our_recipe_has_the_papers_frames_timing_networks_and_epochs(files: tuple[Path], name: str) -> None:
     config = settings(*files)
     paper = config.recipe_of(name)
     ours = config.recipe_of(f"{name}_improved")
-    assert (ours.extraction, ours.clip, ours.network) == (paper.extraction, paper.clip, paper.network)
+    assert (ours.extraction, ours.network) == (paper.extraction, paper.network)
+    assert ours.clip == paper.clip.model_copy(update={"framing": "persons", "pooling": "temporal"})
     assert ours.pretraining.whole_epochs("stage2", "cmc_sync", steps=10) == (
         paper.pretraining.stage1.epochs + paper.pretraining.stage2.epochs
     )

@@ -33,10 +33,10 @@ class Checkpoint(Section):
     frames_per_block: PositiveInt | None = Field(
         None, description="frames that it reads at once; null: as published"
     )
-    mean: tuple[float, ...] = Field((), description="of each channel of its input; empty: as published")
-    std: tuple[PositiveFloat, ...] = Field(
-        (), description="of each channel of its input; empty: as published"
+    mean: tuple[float, ...] = Field(
+        (), description="subtracted from its input's channels, which run from 0 to 1; empty: as published"
     )
+    std: tuple[PositiveFloat, ...] = Field((), description="then divides these channels; empty: as published")
 
     @model_validator(mode="before")
     @classmethod

@@ -18,9 +18,8 @@ from cocon.classifiers.clips.multi_label import fit_multi_label
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.config.schema import Clip, Dataset, Linear, PositiveInt, Retrieval
 from cocon.config.schema.evaluation import ClassifierSwitches, EnsembleViews
-from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.labels.sets import labels_in
-from cocon.datasets.manifest import TRAIN, Video, read_manifest, splits_of
+from cocon.datasets.manifest import TRAIN, Video, dataset_name, read_manifest, splits_of
 from cocon.datasets.own.observed import partner_paths
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.fusion import fit_classifier, fit_similarity, read_teachers

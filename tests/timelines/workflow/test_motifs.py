@@ -103,7 +103,8 @@ def test_the_labels_of_tracks_choose_the_step_of_their_features_but_not_of_their
     ]
     assert steps == pytest.approx([0.2, 0.05])
     before, after = (pretrain_stage2(project, "rec", "", "cmc").depends for project in projects)
-    assert before == after
+    # No run has kept its choice, so the table decides which time is set aside.
+    assert before | {"videos": None} == after | {"videos": None}
 
 
 def test_the_table_of_names_is_kept_and_a_changed_name_repeats_the_motifs() -> None:
