@@ -30,14 +30,17 @@ TABLE = Path(__file__).with_suffix(".csv")
 VIDEOS = "videos"
 DATASETS = ("hmdb51", "ucf101")
 VIEWS = ("rgb", "flow", "mask", "pose", "ensemble")
-#: Each pretraining that is compared, with its reference. `_crops` marks another augmentation of rgb.
+#: Untrained encoders with the crops and the pooling of our recipe.
+FRAMED = "random_framed"
+#: Each pretraining that is compared, with its reference. `_centre` marks the paper's crops and pooling.
 PAIRS = (
     ("cpc", "random"),
     ("cocon", "cpc"),
+    ("cmc_sync_centre", "cocon"),
+    ("cmc_sync", "cmc_sync_centre"),
     ("cmc_sync", "cocon"),
-    ("cmc_sync", "cmc"),
-    ("cmc_sync_crops", "cmc_crops"),
-    ("cmc_sync", "cmc_sync_crops"),
+    (FRAMED, "random"),
+    ("cmc_sync", FRAMED),
 )
 
 
@@ -85,6 +88,8 @@ def rows_of_results(results: Path, dataset: str) -> Iterator[tuple[Key, str]]:
             scores = read_scores(file)
             task = json.loads(str(scores["task"]))
             key = Key(dataset, *(str(task[field]) for field in Key._fields[1:]))
+            if key.pretraining == "random" and folder.name != dataset:
+                key = key._replace(pretraining=FRAMED)
             yield key, np.packbits(hits_in(scores)).tobytes().hex()
             yield _key_of_videos(key), " ".join(names[video] for video in scores["ids"].tolist())
 

@@ -291,7 +291,8 @@ def test_settings_are_planned_as_they_stand(
     assert not wrong_with(command)
     files = command.partition(" --configfile ")[2].split()
     assert file in files
-    files = [name for name in files if name != "config/miniature.yaml"]  # the lists lack its classes
+    if "hmdb51" in text:  # the lists lack the classes of the miniature
+        files = [name for name in files if name != "config/miniature.yaml"]
     monkeypatch.chdir(clone)
     if SETTINGS[text] == RELEASED.name:  # today's block of this name has changed since
         (tmp_path / file).write_text(text)

@@ -31,13 +31,16 @@ def test_runs_of_several_machines_are_kept_averaged_and_paired(
     write_run(tmp_path / "one/hmdb51", "cocon", seed=0, right=3)
     write_run(tmp_path / "two/hmdb51", "cocon", seed=1, right=6)
     write_run(tmp_path / "two/hmdb51_improved", "cmc_sync", seed=0, right=9)
+    write_run(tmp_path / "two/hmdb51", "random", seed=0, right=3)
+    write_run(tmp_path / "two/hmdb51_improved", "random", seed=0, right=6)
     table = ["--table", str(tmp_path / "table.csv")]
     for machine in ("one", "two"):
         main([*table, "--add", str(tmp_path / machine)])
     capsys.readouterr()
     main(table)
     *lines, figures = capsys.readouterr().out.splitlines()
-    assert json.loads(figures) == {"hmdb51 linear cmc_sync rgb": 75.0, "hmdb51 linear cocon rgb": 37.5}
+    accuracies = {"cmc_sync": 75.0, "cocon": 37.5, "random": 25.0, "random_framed": 50.0}
+    assert json.loads(figures) == {f"hmdb51 linear {name} rgb": x for name, x in accuracies.items()}
     assert re.search(r"cmc_sync - cocon +\+37\.5 \[", "\n".join(lines))
 
     write_run(tmp_path / "other/hmdb51", "cpc", seed=0, right=3, tested=5)
