@@ -303,8 +303,8 @@ def _neighbour_cells(paths: Iterable[Path], seen: Collection[str]) -> list[Ablat
 
 def references_in(cells: Iterable[AblationCell]) -> list[str]:
     """Return the references that some cells are compared with; the usual ones come first."""
-    found = dict.fromkeys(paired.reference for cell in cells for paired in cell.comparisons)
-    return [name for name in dict.fromkeys([*REFERENCES, *found]) if name in found]
+    compared = dict.fromkeys(paired.reference for cell in cells for paired in cell.comparisons)
+    return [name for name in dict.fromkeys([*REFERENCES, *compared]) if name in compared]
 
 
 def warnings_of_groups(cells: Iterable[AblationCell]) -> list[str]:

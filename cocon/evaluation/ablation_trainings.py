@@ -121,15 +121,15 @@ def _mean(training: str, measure: str, view: str, runs: Sequence[_Points]) -> Tr
 
 def warnings_of(trainings: Mapping[str, Sequence[Path]]) -> list[str]:
     """Return each kind of warning once: as its first run has it, with the other trainings that have it."""
-    found: dict[str, list[tuple[str, str]]] = defaultdict(list)
+    notes_by_kind: dict[str, list[tuple[str, str]]] = defaultdict(list)
     for training, logs in trainings.items():
         for log in logs:
             name = f"{training} {_view_of(log)}".strip()
             for note in notes_of_training(log, name):
                 kind = re.sub(r"-?\d+(\.\d+)?(e[-+]?\d+)?", "", note.removeprefix(f"{name}: "))
-                found[kind].append((name, note))
+                notes_by_kind[kind].append((name, note))
     warnings = []
-    for (name, note), *others in found.values():
+    for (name, note), *others in notes_by_kind.values():
         if others and note.startswith(f"{name}: "):
             names = listed(dict.fromkeys(other for other, _ in others), quoted=False)
             note += f" (likewise in {counted(len(others), 'more run')}, of {names})"

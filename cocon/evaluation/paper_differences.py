@@ -171,8 +171,8 @@ def _extraction_differences(config: Config, dataset: str, paper: Recipe) -> Iter
 
 def _without_own_views(paper: Settings, views: list[str]) -> Settings:
     """Leave out the keys of views that the paper lacks: their values would be ours, and not the paper's."""
-    own = {name for view in views if view not in _VIEWS for name in (view, f"{view}_flip")}
-    return {key: value for key, value in paper.items() if own.isdisjoint(key.split("."))}
+    lacking = {name for view in views if view not in _VIEWS for name in (view, f"{view}_flip")}
+    return {key: value for key, value in paper.items() if lacking.isdisjoint(key.split("."))}
 
 
 def _compare(ours: Settings, paper: Settings) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""Recognises copies of videos that are no longer at hand, by a digest of their signatures.
+"""Recognises copies of videos by a digest of their signatures, without the videos themselves.
 
 A digest holds random projections of the motion and the texture that :mod:`~cocon.datasets.own.copies`
 compares. They keep the correlations, and are too few to give a picture back. It is made of eight frames from
