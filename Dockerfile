@@ -1,5 +1,5 @@
 # syntax=docker/dockerfile:1
-# CoCon with everything of '.[all]', in the versions of requirements.txt; see docs/commands.md.
+# CoCon with everything of '.[all]', in the versions of requirements.txt; see docs/introduction.md.
 #   CPU:  docker build -t cocon .
 #   CUDA: docker build -t cocon:cuda --build-arg BASE=nvidia/cuda:13.0.3-base-ubuntu24.04 --build-arg TORCH=cuda .
 ARG BASE=debian:trixie-slim

@@ -35,7 +35,6 @@ nav:
       - Views: views.md
       - Evaluation: evaluation.md
       - Results: results.md
-      - Speed: speed.md
       - Limits: limits.md
   - Reference:
       - Input formats: inputs.md

@@ -9,6 +9,14 @@ learned. For a place that has not changed, it is fitted on one half, and adapted
 
 Figures are points of the mean accuracy per class. A refusal counts as a gain of 0, and is counted. The last
 line is one JSON object.
+
+Last run, on twelve pairs from UR Fall, the FIR Image Action Dataset, UT-Interaction, JHMDB, the demo and
+Hockey Fights, on which the constants were also chosen. The gains are points of mean accuracy per class, with
+the worst pair in brackets, for the default model / RGB alone / no pretrained views, which began at 60 / 51 /
+56 %. All classes without labels: +18 (0) / +8 (-7) / +2 (0). One label per class: +21 (0) / +17 (-1) / +15
+(-1). All labels: +28 (+2) / +32 (+4) / +27 (+1). Only one class, without labels: +6 (-8) / +3 (-6) / 0 (-2).
+The default model warned of 84 % of the new places' clips, and of 3 % of new persons in its own place. After
+adapting, its mean score lay up to 25 points above its accuracy.
 """
 
 import argparse

@@ -15,6 +15,10 @@ labels
     are those that the project's audit has read, unless others are given.
 
 The last line is one JSON object.
+
+Last run, on JHMDB: all of 66 planted copies were found, and no false one. Of the videos named for a shared
+scene, 80 % came from the source video of a training clip, and these were 25 % of all such videos. About 60 %
+of the exchanged labels were found, and about half of the flagged labels were wrong.
 """
 
 import argparse

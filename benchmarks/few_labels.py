@@ -10,6 +10,10 @@ that is for choosing settings. Nothing is extracted or trained. The last line is
 
 For a project of recordings, ``--labels`` counts annotated seconds (default 240), a seed is a split of the
 groups, and the figure is the F1@0.5: see ``benchmarks/marked_minutes.py``.
+
+Last run: on JHMDB, three suggested clips per class did about as well as five random ones. Four minutes of
+suggested excerpts beat the beginnings of three recordings on Suturing and HuGaDB, and tied with them on the
+tracks of rats and mice.
 """
 
 import argparse

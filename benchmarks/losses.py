@@ -9,6 +9,8 @@ folds, and no test clip is used. Pretraining has seen the clips of all folds, wi
 The rule: a pretraining's score is the mean of its linear probe, its retrieval and its accuracy with two
 labels per class, over all sets. It replaces the default if it is ahead by more than twice the standard error
 over the seeds, and on no set behind by as much. The last line is one JSON object.
+
+Last run, on JHMDB, Hockey Fights and UT-Interaction: cmc_sync tied with cmc.
 """
 
 import argparse

@@ -5,6 +5,9 @@
 There are as many motifs as classes; the background is a class if it has 2 % of the annotated time. One
 assignment of motifs to classes, that of the largest overlap, holds for all recordings. Only the project's
 stored features are read, and its labels only for the figures.
+
+Last run: the motifs agreed fairly well with the classes of worn sensors, in part with those of Suturing and
+of mice, and hardly at all with those of Needle Passing and of rats.
 """
 
 import argparse

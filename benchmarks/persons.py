@@ -5,6 +5,9 @@
 Run it in the project's folder. The saved model has learned the test clips, so its classifier is fitted again
 without them. A clip gets the label of the most prominent person in its half, and counts as wrong without one.
 The shorter clip of a pair ends on a still frame. The output is one JSON object, in per cent of the clips.
+
+Last run, on JHMDB: against single clips, the default model lost 43 points on the whole frame and 7 per
+person, and RGB alone lost 45 and 4. Nobody was found in 5 % of the clips.
 """
 
 import argparse

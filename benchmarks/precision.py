@@ -2,6 +2,8 @@
 
 Rounding errors cancel over the tokens of an ordinary frame. Where many tokens are equal, they add up.
 Each figure is the smallest cosine of any frame or time step. V-JEPA 2 takes some CPU minutes.
+
+Last run, in int8 on an Intel Xeon: 0.992 for X-CLIP, 0.996 for DINOv2 and 0.997 for V-JEPA 2.
 """
 
 import argparse

@@ -13,8 +13,10 @@ for a clip over this one's.
 import argparse
 import cProfile
 import json
+import os
 import pstats
 import statistics
+import subprocess
 import sys
 import time
 from collections import Counter
@@ -28,7 +30,6 @@ import numpy as np
 import psutil
 
 import cocon
-from benchmarks.startup import seconds
 from cocon.data.reader import read_windows
 from cocon.datasets.inputs import videos_from
 from cocon.export.parameters import settings_of
@@ -105,13 +106,21 @@ class BareWork:
         self.seconds[part] += time.process_time() - began
 
 
+def python_seconds(arguments: Sequence[str]) -> float:
+    """Run Python with these arguments, and return the CPU time of all its processes."""
+    before = os.times()
+    subprocess.run([sys.executable, *arguments], check=True, stdout=subprocess.DEVNULL)
+    after = os.times()
+    user = after.children_user - before.children_user
+    system = after.children_system - before.children_system
+    return round(user + system, 2)
+
+
 def first_clip(model: Path, video: Path) -> dict[str, float]:
     """Return the least time of the command for one clip, and that of importing torch, measured in turn."""
     predict = "-m", "cocon", "predict", str(video), "--model", str(model), "--device", "cpu", "--threads", "1"
     commands = {"first_clip": predict, "import_torch": ("-c", "import torch")}
-    rounds = [
-        {name: seconds(Path(), *words)["cpu"] for name, words in commands.items()} for _ in range(_REPEATS)
-    ]
+    rounds = [{name: python_seconds(words) for name, words in commands.items()} for _ in range(_REPEATS)]
     return {name: min(times[name] for times in rounds) for name in commands}
 
 

@@ -7,6 +7,12 @@ The student is distilled anew for each fold, so it has never seen that fold's te
 per class, the other training clips get pseudo-labels: from the model itself without distillation,
 and otherwise from all views. The control has a head that sees the subject everywhere, which shows what the
 optical flow gives without distillation. The last line is one JSON object with top-1 in per cent.
+
+Last run, top-1 on JHMDB / UT-Interaction / Hockey Fights / clips of JIGSAWS: the frozen network 56.0 / 83.3 /
+95.0 / 74.3, with the flow of the whole frame 59.3 / 87.5 / 93.8 / 74.3, the distilled model 65.9 / 88.3 /
+93.1 / 74.3, and all views 75.0 / 98.3 / 92.5 / 77.2. With two labels per class, the frozen network gave 39.4
+/ 52.7 / 84.9 / 43.1, and the distilled model 51.2 / 82.2 / 85.9 / 42.4. The three smaller sets were measured
+--with-test and with untrained encoders; other folds move them by about three points.
 """
 
 import argparse

@@ -10,6 +10,9 @@ round   `cocon run` after the last row of the CSV table is deleted or restored, 
 short   the timeline of 5 s of a recording, over `import torch`; medians
 long    the duration of the first ten recordings, over the time for their timelines; with the CPU seconds of
         all processes, which tell how many cores were busy
+
+Last run, on the recordings of Suturing (JIGSAWS): a round took 39 s, a tenth of the first run. The timeline
+of 5 s took 2.0 s, and those of 18.5 minutes took 29 s.
 """
 
 import argparse

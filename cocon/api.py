@@ -812,6 +812,9 @@ def load(
 
     The estimator has the parameters of that training, as far as the model and its project tell them.
 
+    In a forked process, encoders that run in torch use one thread, and CUDA needs the start method ``spawn``.
+    If a program crashes in libomp on macOS, import ``torch`` before ``cocon``, or set ``OMP_NUM_THREADS=1``.
+
     Args:
         folder: ``results/<name>/model`` or a copy of it, or ``results/<name>``.
         device: ``auto`` (a GPU if there is one), ``cpu`` or ``cuda``.

@@ -59,7 +59,7 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
     )
     commands = all_commands()
     for name in [chosen] if chosen in commands else commands:
-        subparser = subparsers.add_parser(name)
+        subparser = subparsers.add_parser(name, formatter_class=argparse.RawDescriptionHelpFormatter)
         if name == chosen:
             module = importlib.import_module(commands[name].module)
             subparser.description = (module.__doc__ or "").replace("``", "`")

@@ -5,6 +5,11 @@ package names its module as an entry point of the group ``cocon.plugins``.
 
 The keyword-only parameters of a registered function or class are its settings. Each needs a type and a
 default, and becomes a key in a section with the part's name.
+
+A part counts as changed with its code, but not with its comments or the name of its file. Your own files and
+packages that it imports count too, but no installed libraries. So does the content of every file, and of
+every folder of up to 1,000 files, that a setting names. If an edited reader returns other values, the next
+run stores them. A saved model or an exported encoder warns when it is used with a changed part.
 """
 
 import inspect
@@ -71,6 +76,17 @@ def encoder(name: str, *, title: str = "") -> Callable[[CodeT], CodeT]:
     A submodule that is frozen and in evaluation mode stays so. The attribute ``learning_rate_factor`` of
     any submodule multiplies the rate of its weights. Both also hold within a :func:`term`.
 
+    Without ``saved``, loading needs whatever the encoder downloads. ``cocon run`` always needs that download,
+    since it tries the encoder first. In fine-tuning, ``backbone_rate`` multiplies the rates as well.
+
+    The frames of rgb are normalised as for ImageNet. The encoder may have dropout and a fixed input size, and
+    ``network.views.<view>.<name>`` replaces its settings for one view. A weight that gets no gradient stays
+    as it is. The pretraining ``random`` is the encoder as it is constructed, with any pretrained weights.
+
+    For the tracks and sensors of clips, ``network.signal_encoder`` chooses the encoder. Its blocks are (F,
+    160, 15, 1, 1): 15 time steps of the handcrafted features, padded with zeros to 160 channels. Recordings
+    always have our ``tcn``, since their models run without torch.
+
     Args:
         name: its name in the settings; its own are ``network.<name>``.
         title: its name in reports.
@@ -96,11 +112,23 @@ def term(
 
     A term of the ``batch`` takes this process's :class:`cocon.losses.plugin.Batch` and the encoders instead.
     These are an ``nn.ModuleDict`` by view, and map clips (B, N, C, K, H, W) to (B, N, D, S, S). It returns a
-    scalar, or a dictionary of named scalars that are added. It excludes gradient caching.
+    scalar, or a dictionary of named scalars that are added. Their names must be the same in every step,
+    and each gets a curve. Such a term runs in mixed precision if the encoders do, and is not compiled. It
+    excludes gradient caching, so set ``global_batch_size: null`` in its stage.
 
     A module is built once, trained and resumed with the encoders, and not saved with them. Its ``__init__``
     may have the parameters ``features``, D, and ``encoders``. A method ``after_step`` is called without
     gradients after each step, and may have the parameters ``encoders`` and ``progress``, from 0 to 1.
+
+    One module serves all views, and ``after_step`` is the place to move a teacher. ``forward`` also computes
+    the validation loss, so change a state there only ``if self.training``. Since torch allows no dot in a
+    name, the view ``imu.signal`` is called ``imu:signal``.
+
+    Resuming is exact if all state is in parameters and buffers, and random numbers come from the global
+    generators of torch, NumPy or Python. Lazy layers, and buffers that change their shape, are refused.
+    Several processes average their gradients after the backward pass, and take the buffers of the first
+    process after each step. Under gradient caching, whatever an encoder changes in ``forward``, such as
+    statistics, changes once for each loss.
 
     Args:
         name: its name; its settings are ``pretraining.loss.<name>``, with the further key ``weight``.
@@ -134,6 +162,9 @@ def pretraining(name: str, *, terms: Sequence[str], title: str = "", clips: Lite
 
     If a term reads predictions, it continues from stage 1. Otherwise it starts from the initial weights, and
     trains for as long as both stages.
+
+    The keys ``loss.earned`` and ``loss.measures`` need the term ``cmc``. Without it, ``sync`` has the
+    constant weight ``loss.cooperation``.
 
     Args:
         name: its name in the settings and in the paths of results.
@@ -198,6 +229,10 @@ def backend(name: str, *, view: str, conda: str = "", gpu: bool = False) -> Call
     A function maps an RGB frame, ``uint8`` (H, W, 3), to a ``uint8`` picture of any size, (h, w) or
     (h, w, channels). A subclass of ``view_extractors.base.Extractor`` gets batches of frames and can keep a
     state; flow and pose need one.
+
+    For an environment of its own, start from a file in ``workflow/envs/``, which lists what CoCon needs
+    there. The plugin's file is then run both in that environment and in CoCon's, so give such a backend its
+    own file, and import its packages inside its functions.
 
     Args:
         name: its name in the settings; its own are ``extraction.<view>.<name>``.

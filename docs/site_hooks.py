@@ -16,6 +16,7 @@ ROOT_FILES = {
     "benchmarks/README.md": "benchmarks.md",
     ".github/SECURITY.md": "security.md",
     "config/recipes.yaml": "config/recipes.yaml",
+    "config/miniature.yaml": "config/miniature.yaml",
     "CITATION.cff": "CITATION.cff",
     "cocon/losses/cocon.py": "cocon/losses/cocon.py",
     "cocon/losses/cpc.py": "cocon/losses/cpc.py",

@@ -1,3 +1,7 @@
+# Rules of your own beside CoCon's. Outside a clone, copy profiles/ beside your Snakefile.
+# - PATHS.shards(dataset, view) lists the shards of a view. With shard_storage, pass each to Snakemake's storage().
+# - A file of features has the `ids` of the videos, and a row for each in `encoder`: the encoder's mean output.
+# - The wildcards dataset, view, pretraining, protocol, split, shard, run and suffix match only CoCon's values.
 import csv
 
 import h5py

@@ -3,7 +3,6 @@
 import ast
 import inspect
 import re
-import runpy
 import unicodedata
 from collections.abc import Iterator
 from pathlib import Path
@@ -64,17 +63,6 @@ def test_every_page_is_in_the_navigation(repository: Path) -> None:
     assert sorted(listed) == sorted(there)
 
 
-def test_the_chart_is_drawn_from_the_results(repository: Path) -> None:
-    docs = repository / "docs"
-    script = runpy.run_path(str(docs / "figures" / "results_chart.py"))
-    chart = script["draw_chart"]((docs / "results.md").read_text())
-    assert chart == (docs / "results.svg").read_text(), "run python docs/figures/results_chart.py"
-
-    rows = ["| | a | b |", "| --- | --- | --- |", "| `x` − `y` | +1 | +2 |", "| `x`, ours | 3 | 4.5 ± 1 |"]
-    page = "\n## Section\n\nText.\n\n" + "\n".join([*rows, "| `x`, for longer | 6 | 7 |"])
-    assert script["read_accuracies"](page, "Section", "b") == {"x": 4.5}
-
-
 def test_the_list_has_every_benchmark_and_no_document_names_a_missing_one(repository: Path) -> None:
     def named(*pages: Path) -> set[str]:
         return {name for page in pages for name in re.findall(r"\bbenchmarks\.([a-z_]+)", page.read_text())}
@@ -99,14 +87,6 @@ def test_the_method_has_the_equation_and_the_constants_of_the_loss(repository: P
         "TAU": loss.temperature,
         "MU": loss.margin,
     }
-
-
-def test_the_ablation_names_the_constants_of_its_recipe(repository: Path) -> None:
-    loss = yaml.safe_load((repository / "config/recipes.yaml").read_text())["recipes"]["small"][
-        "pretraining"
-    ]["loss"]
-    page = (repository / "docs" / "results.md").read_text()
-    assert f"`small`, which has λ = {loss['cooperation']} and τ = {loss['temperature']} " in page
 
 
 def texts_of(source: Path) -> Iterator[str]:

@@ -2,6 +2,11 @@
 
 Every video is decoded once, in a stream; decoding, inference and writing run at the same time. A row per
 video says whether it is ok, repaired (what is missing) or skipped (why).
+
+Rotation, mirroring and the declared colour range are applied. A video with a lower rate than --fps keeps all
+its frames. TIFF frames of 32 or 64 bits are read as depth of up to 65 m, in metres or millimetres. A range of
+a raw stream without a container may have to be decoded from the file's beginning, which a container avoids:
+ffmpeg -i in.hevc -c copy out.mp4
 """
 
 import argparse

@@ -23,13 +23,17 @@ _EXAMPLES = """examples:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon data``."""
     parser.epilog = _EXAMPLES
-    parser.formatter_class = argparse.RawDescriptionHelpFormatter
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
     get = actions.add_parser(
         "get",
         help="download and unpack a public dataset",
         description="Download the archives of UCF101, HMDB51 or Kinetics-400 (or take your own) and "
-        "unpack them. An interrupted download or unpacking resumes.",
+        "unpack them. An interrupted download or unpacking resumes. A run does this by itself for UCF101 and "
+        "HMDB51, unless you have set the dataset's videos, lists or archives, or have deleted the videos "
+        "after their extraction. HMDB51 comes from its authors' account at huggingface.co, or from your "
+        "HF_ENDPOINT. The archives of UCF101 and HMDB51 are verified by their sha256; the host of "
+        "Kinetics-400 publishes no hashes. libarchive does not verify the uncompressed members of a rar "
+        "file, so test an archive of your own with `unrar t`.",
     )
     add_dataset(get)
     get.add_argument(

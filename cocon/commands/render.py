@@ -18,7 +18,6 @@ _EXAMPLES = """examples:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     parser.epilog = _EXAMPLES
-    parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.add_argument("--settings", help="the dataset's section of config.yaml, as JSON")
     parser.add_argument("--root", type=output_folder, help="output folder, instead of `root` in the settings")
     instead = parser.add_mutually_exclusive_group()

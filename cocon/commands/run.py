@@ -53,6 +53,18 @@ _EPILOG = """targets, for a dataset NAME of the settings:
   export_NAME        the encoders as a folder for other programs
   get_NAME           download a public dataset
 
+the table of a folder, videos.csv, follows the folders while the hidden .videos.csv.json lies beside it:
+  a new clip         gets its folder's label, and the split that most clips of its group have. A copy of a
+                     test clip is a test clip. About a quarter of the new groups is tested
+  a moved clip       gets its new folder's label. It keeps its split and group unless that folder names
+                     others; in a new group, it takes that group's split
+  a deleted clip     leaves the project. If over half are missing, the run stops until you delete their rows;
+                     if all are missing, the run uses their stored frames
+  a moved folder     keeps its name and results if you give its new path. If the old folder still has files,
+                     change the key videos in videos.yaml yourself
+  an edited cell     wins over the folders, also after a move. Your own columns stay
+  a deleted row      leaves its clip without a label, or unused if its split was test or none
+
 options of Snakemake (`snakemake --help` lists all):
   -n                 dry run: say what has changed, and count the jobs; with -v, list each and its reason
   --debug            train in the foreground, where a plugin's breakpoint() works
@@ -81,7 +93,6 @@ _RUNS_NOTHING = (
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon run``. Unknown ones go to Snakemake, as ``others``."""
     parser.allow_abbrev = False  # --config is not --configfile
-    parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.usage = "cocon run FOLDER|TARGET [options below] [options of Snakemake]"
     parser.epilog = _EPILOG
     parser.add_argument(

@@ -23,6 +23,9 @@ class ShardDataset(Dataset[dict[str, Any]]):
     An item has the id ``video``, the index ``label`` into :attr:`classes` (-1 without one), and by view the
     normalised ``inputs``, float32 (N, C, K, H, W): N blocks of K frames.
 
+    In ``clip``, ``blocks`` must exceed ``predicted_blocks``, which is 3 by default and at least 1. Each view
+    is cropped and flipped by itself, so to stack views, give ``Augmentation(shared_crop=True, rgb_flip=0)``.
+
     Args:
         results: the folder ``results/<name>`` of a data set with its shards and its ``manifest.csv``.
         views: stored views, such as ``rgb`` and ``flow``, or ``imu.signal`` for a sensor of clips.

@@ -1,6 +1,9 @@
 """A result told by class: recall and precision, and what a threshold on the score would change.
 
 Only test clips count. The encoders have seen the training clips, so their folds would flatter a class.
+
+The run names a class without test clips. A warning calls a class *seldom found* if its recall is at most 50 %
+and the recall's 95 % interval ends below 75 %, as with one hit among four clips.
 """
 
 from collections import Counter

@@ -5,6 +5,9 @@ independent videos would. Every interval is therefore that of independent videos
 them, after Korn and Graubard 1998 (Survey Methodology 24). That number is at least the number of equal
 groups. It approaches the number of videos if there are many groups, and their accuracies are alike.
 
+The upper end can be slightly too low for a nearly perfect model on few clips. The interval tends to be too
+wide if the groups are few and very unequal.
+
 Axes: N videos, G groups, S seeds.
 """
 

@@ -1,4 +1,7 @@
-"""Tests the classifier of several labels on a split, and collects the splits into one result."""
+"""Tests the classifier of several labels on a split, and collects the splits into one result.
+
+The folds of a cross-validation are scored together.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace

@@ -1,6 +1,9 @@
 """Pools feature maps to instances: the vectors h by which two views are compared.
 
 Source: Rai et al. 2021, arXiv 2104.14764; the pooling follows the authors' public code.
+
+Centring subtracts the mean of all clips of the batch that have the view, also on several GPUs and with
+gradient caching.
 """
 
 import torch.nn.functional as F

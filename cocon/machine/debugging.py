@@ -1,4 +1,8 @@
-"""Gives ``breakpoint()`` a meaning in the jobs of a workflow, whose output goes to log files."""
+"""Gives ``breakpoint()`` a meaning in the jobs of a workflow, whose output goes to log files.
+
+The check of plugins on noise skips a breakpoint. Without ``--debug``, a breakpoint is an error, since nobody
+would see its prompt.
+"""
 
 import io
 import logging

@@ -1,6 +1,11 @@
 """From the samples of a recording to its measures at every time step.
 
 They are taken at the rate of the samples and then averaged, so a tremor between two steps is not lost.
+
+The static measures of keypoints are the distances within the body, to the nearest animal and to objects,
+whether the animal faces them, and heights. The dynamic ones are the speeds along and across the body,
+turning, approach and tremor. The static measures of a channel are its level and its mean over a second; the
+dynamic ones are its change and its power in octaves down to 1 Hz.
 """
 
 import math

@@ -15,4 +15,6 @@ cross-validation whose encoders are not pretrained in the project.
 The shards of ``mobilenet`` hold frames, so that the network can be trained and run without the videos.
 ``network`` puts the head on ``mobilenet``, and ``teaching`` trains it on the ``targets``. ``runtime`` runs
 the result without torch, and ``pooling`` and ``features`` turn its outputs into vectors.
+
+The distillation takes about a minute of one core, and is kept or repeated as the pretraining is.
 """

@@ -2,6 +2,11 @@
 
 Sources: Jordan et al. 2024, "Muon: an optimizer for hidden layers in neural networks"; the scale that lets it
 share Adam's learning rate: Liu et al. 2025, arXiv 2502.16982. ``torch.optim.Muon`` takes no convolutions.
+
+Ours differs from the published Muon in ways whose effect we have not measured. It trains every matrix, also
+the first convolution and a fine-tuned classifier, which Jordan et al. leave to AdamW. Its momentum is 0.9
+instead of 0.95. It orthogonalises almost exactly instead of by five rounds of Newton-Schulz. In fine-tuning,
+its weight decay is an L2 penalty and not decoupled.
 """
 
 import contextlib

@@ -7,6 +7,9 @@ they are the cause of a rerun. A file that was deleted or renamed is not asked f
 
 Settings that change only evaluations or ``jobs`` may be left out at any time, and a key of ``--config`` may
 be given another value. A dry run says that the run would stop.
+
+The message also names the kept ``settings.yaml`` of the earlier run, which ``--configfile`` takes instead.
+That file repeats its run with the table as it was then, unless ``--table`` names an edited one.
 """
 
 import json

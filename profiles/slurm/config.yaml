@@ -16,14 +16,16 @@ jobs: 100
 # The lines that are commented out leave the choice to SLURM: its default partition, your default account.
 default-resources:
   # slurm_account: vision
-  # slurm_extra: "'--exclude=node7'"
-  # gres: gpu                     # if sbatch refuses --gpus; or with a type, gpu:a100. Each job adds its number
+  # slurm_cluster: other          # another cluster than the default one; or export SBATCH_CLUSTERS
+  # slurm_extra: "'--exclude=node7'"  # with --signal=USR1@900, a training has 15 minutes to save instead of five
+  # gres: gpu                     # if sbatch refuses --gpus; or with a type, gpu:a100. Each job adds its number,
+  #                               # but a value with a number, such as gpu:2, is sent as it is
   # slurm_partition: main         # one partition for everything; or a file that tells which job goes where:
   mem_mb: 2000                    # for rules that do not say; the workflow's own all do
   runtime: 60                     # minutes
 # slurm-partition-config: profiles/slurm/partitions.yaml
-# The type of GPU, for the rules that train: nodes with a feature (sbatch --constraint), or, where training stays
-# on one node, `gpu_model: a100` (sbatch --gpus=a100:N). `qos` is set alike.
+# The type of GPU, for the rules that train: nodes with a feature (sinfo -o '%N %f'), or, where training stays
+# on one node, `gpu_model: a100` (sinfo -o '%N %G'). `qos` is set alike.
 # set-resources:
 #   pretrain_stage1: {constraint: a100}
 #   pretrain_stage2: {constraint: a100}
@@ -40,6 +42,7 @@ rerun-incomplete: true
 keep-going: true
 
 # ---- How the status of jobs is queried: squeue works everywhere; sacct needs slurmdbd, and remembers jobs for longer.
+# A run ignores your variables SQUEUE_* and SCANCEL_*, which would hide its jobs.
 slurm-status-command: squeue
 # seconds until the first status query; the interval then grows to 3 minutes
 slurm-init-seconds-before-status-checks: 20
@@ -54,6 +57,7 @@ slurm-delete-logfiles-older-than: 30
 show-failed-logs: true
 
 # ---- Small rules together in one job: an encoder's features and what is measured on them; ensembles; the report.
+# Such a job asks for the sum of their memory, so remove `groups` if you have tens of thousands of your own clips.
 groups:
   features: probes
   evaluate_features: probes

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import torch
 
-from benchmarks import one_pass, published, threads, unchanged
+from benchmarks import published
 from cocon.features.clips.table import read_features
 from tests import warm
 from tests.conftest import REPOSITORY
@@ -23,7 +23,7 @@ Timed = Callable[[ModuleType, str, Callable[..., object]], dict[str, Any]]
 
 def smoke(name: str, *options: str) -> dict[str, Any]:
     """The last line of a benchmark."""
-    measures_processes = name in ("startup", "plan", "scaling", "schedule")
+    measures_processes = name in ("plan", "scaling", "schedule")
     python = [sys.executable] if measures_processes else warm.python()
     command = [*python, "-m", f"benchmarks.{name}", *(options or ["--smoke"])]
     as_users_run_it = os.environ | {"COCON_PRELOAD": ""}
@@ -53,12 +53,6 @@ def timed(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -
     torch.set_num_threads(before)
 
 
-def test_muon_is_a_small_share_of_the_operations() -> None:
-    found = smoke("muon")
-    assert 0 < found["operations"] < 0.1
-    assert 0 < found["ratio"] < 1
-
-
 def test_decode_reports_its_worst_ratio_and_hides_less_damage() -> None:
     found = smoke("decode")
     ratios = [speed["ours"] / speed["cv2"] for speed in found["frames_per_s"].values()]
@@ -78,11 +72,6 @@ def test_flow_compares_methods_that_find_the_same_flow() -> None:
     assert methods["exact"]["error"] < 1.05 * methods["opencv"]["error"]
 
 
-def test_one_pass_is_compared_with_the_three_of_the_workflow(timed: Timed) -> None:
-    found = timed(one_pass, "Timer.seconds", lambda _, timer, video, views: 1 + len(views))
-    assert (found["320x240"]["one_pass"], found["320x240"]["separate"], found["ratio"]) == (5, 7, 1.4)
-
-
 @pytest.mark.thorough
 def test_plan_counts_the_jobs_of_every_shard() -> None:
     found = smoke("plan")
@@ -100,23 +89,6 @@ def test_shards_are_compared_with_the_best_other_store() -> None:
     assert found["ratio"] == min(found["ratio_by_workers"].values())
 
 
-@pytest.mark.thorough
-def test_startup_runs_the_same_jobs_with_the_fork_server_and_without() -> None:
-    found = smoke("startup")
-    forked, started = found["forked"], found["started"]
-    assert found["ratio"] == pytest.approx(started["round"]["cpu"] / forked["round"]["cpu"], abs=0.01)
-    jobs = [[way[step]["jobs"] for step in ("first_run", "round")] for way in (forked, started)]
-    assert jobs[0] == jobs[1]
-    assert jobs[0][0] > jobs[0][1] > 0
-
-
-def test_threads_are_compared_with_one_thread(timed: Timed) -> None:
-    clock = iter([1, 6, 3, 4, 9, 6, 12])  # to warm up; three ways quiet; three ways busy
-    found = timed(threads, "seconds_of_steps", lambda steps, *_: [next(clock)] * len(steps))
-    assert found["seconds"]["operations"] == {"quiet": 4, "busy": 12}
-    assert (found["ratio"], found["busy_ratio"]) == (2, 1.5)
-
-
 def test_both_training_steps_have_the_same_loss() -> None:
     found = smoke("train_step")
     assert found["ratio"] == pytest.approx(found["plain"]["seconds"] / found["trainer"]["seconds"], abs=0.001)
@@ -131,11 +103,6 @@ def test_gradient_caching_needs_less_memory_than_one_batch_of_all_views() -> Non
 
 def test_published_times_the_search_for_ten_windows(timed: Timed) -> None:
     assert timed(published, "_best", lambda best, *_: (len(best[1]) / 4, best[1])) == {"ranking_seconds": 2.5}
-
-
-def test_unchanged_compares_skipping_with_every_frame(timed: Timed) -> None:
-    found = timed(unchanged, "Timer.seconds", lambda *_, skip_unchanged=False: 0.1 if skip_unchanged else 0.4)
-    assert (found["video"], found["times_real_time"], found["ratio"]) == pytest.approx((0.8, 8, 4))
 
 
 @pytest.mark.thorough

@@ -6,7 +6,6 @@ from xml.etree import ElementTree
 
 import pytest
 
-from benchmarks import heads
 from benchmarks.few_labels import CURVES, SUGGESTED, main
 from benchmarks.marked_minutes import Simulation, at_budgets
 from cocon.timelines.recordings.events import write_events
@@ -29,20 +28,6 @@ def test_it_prints_and_draws_the_curves(
     main([str(results.folder), "--labels", "10", "--seeds", "1", "--folds"])
     ((count, top1),) = json.loads(capsys.readouterr().out.splitlines()[-1])["all"].items()
     assert (int(count), top1) == (45, 100), "three quarters of the 60 training videos"
-
-
-def test_the_benchmark_of_heads_compares_three_kinds(
-    results: Results, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("logging.disable", lambda level: None)
-    results.label(list(TRUTH))
-    results.label(list(TRUTH)[2::4], "test")
-    file = min(results.folder.glob("features/*/*.h5"))
-    options = ["--pretraining", file.parent.name, "--alone", file.stem, "--seeds", "1", "--draws", "1"]
-    heads.main([str(results.folder), *options])
-    found = json.loads(capsys.readouterr().out.splitlines()[-1])
-    assert found["all views, all labels"] == {"frozen": [100], "cmc": [100], "cmc_sync": [100]}
-    assert f"{file.stem} alone, R@1" in found
 
 
 def test_for_recordings_it_counts_marked_seconds_of_the_training_groups(

@@ -1,4 +1,7 @@
-"""The mask view by background subtraction, which needs no network and also finds a resting subject."""
+"""The mask view by background subtraction, which needs no network and also finds a resting subject.
+
+Noise, flicker and a shaking camera are ignored. If the camera pans, the crop is the full frame.
+"""
 
 import functools
 from collections.abc import Callable

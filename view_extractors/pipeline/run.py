@@ -1,4 +1,7 @@
-"""One pass over videos, named or in a manifest, that writes one shard per view and skips finished work."""
+"""One pass over videos, named or in a manifest, that writes one shard per view and skips finished work.
+
+Memory does not grow with the length of a video, and results do not depend on the number of threads.
+"""
 
 import contextlib
 import functools

@@ -41,7 +41,7 @@ MIN_VIEW_WEIGHT = 0.01
 RARITY_POWER = 1 / 3
 #: Features are averaged with those of the flipped clip, unless omitting the flip gains this many standard
 #: errors on held-out training videos. JHMDB keeps the flip, and the test costs 0.3 points with five labels
-#: per class. Its left and right are told apart in 95 % instead of 66 % (``benchmarks/direction.py``).
+#: per class. Its left and right are told apart in 95 % instead of 66 %.
 MIN_DIRECTION_Z_SCORE = 1.0
 
 # ---- The weights of the views while most videos have no label
@@ -79,7 +79,7 @@ PRIOR_STRENGTH = 0.7
 PRIOR_BALANCE_LABELS = 3
 
 # ---- Heads. On JHMDB, the accuracy of the ensemble varies by about a point with their temperature, noise,
-# ---- weight of cooperation and size (``python -m benchmarks.heads RESULTS --folds``).
+# ---- weight of cooperation and size.
 
 #: A head reads this many principal components, each divided by its variance raised to this power.
 HEAD_COMPONENTS = 128

@@ -2,6 +2,10 @@
 
 Their names must be equal but for the words of the medium, as ``a1_color.avi`` and ``a1_depth.avi`` are, and
 their folders must not contradict each other, as ``anna/day1`` and ``ben/day1`` do.
+
+If ``a.csv`` could belong to ``anna/a.mp4`` and to ``ben/a.mp4``, the run stops and names both videos. It
+belongs to both ``cam1/a.mp4`` and ``cam2/a.mp4``, and if one of these is trained on, the other is not scored.
+The model remembers the words for media that its training has learned.
 """
 
 import os

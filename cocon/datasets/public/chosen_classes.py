@@ -1,4 +1,8 @@
-"""The part of a public data set that its key ``classes`` chooses. The download is always the whole."""
+"""The part of a public data set that its key ``classes`` chooses. The download is always the whole.
+
+A data set that reads the shards of another one (``shards_of``) can keep only classes that the other one
+keeps.
+"""
 
 import difflib
 from collections.abc import Collection, Iterable, Sequence

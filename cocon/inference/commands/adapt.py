@@ -45,7 +45,16 @@ the new model:
   persons, new persons in the same room can pass for another place.
   Adapting an adapted model starts again from the trained classifier, so give all footage each time. The
   accuracy in the card is still that of the training's camera. A bundle gives a bundle, and needs torch only
-  if its predictions do. On Windows, this command needs WSL, but the new model does not."""
+  if its predictions do. On Windows, this command needs WSL, but the new model does not.
+
+limits:
+  Without labels, adapting fails if the classes look like each other in the new place, as when lying seen
+  from above resembles standing. Labels help most if one class fills nearly all footage, and they are needed
+  if the model has no pretrained view. Adapting reads whole frames, so if you will label each person, give
+  clips of one person each. It takes about as long as a prediction of the footage.
+  Fine-tuned models, and models of recordings from tracks or sensors alone, cannot be adapted. For other
+  models of recordings, adapting only centres the features, and after ordinary footage alone, the model can
+  raise more false alarms. Such a model also seldom warns of another camera, so measure it there."""
 _EXAMPLES = """examples:
   cocon adapt ward_b/ --model results/videos/model --output ward_b_model
   cocon adapt monday.mp4 acted/ --model results/videos/model --output ward_b_model   # acted/fall/a.mp4"""
@@ -53,7 +62,6 @@ _EXAMPLES = """examples:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = f"{_RULES}\n\n{_EXAMPLES}"
     add = parser.add_argument
     add("videos", nargs="+", metavar="VIDEO", help="video files, folders or tables of one camera or place")

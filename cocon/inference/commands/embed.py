@@ -51,7 +51,6 @@ the arrays of .h5 and .npz, with n rows:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = _FORMAT
     add = parser.add_argument
     add("videos", nargs="*", metavar="VIDEO", help="files, folders or tables; paths, as given, are the ids")

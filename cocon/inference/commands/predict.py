@@ -65,6 +65,36 @@ _RULES = """true labels, for --evaluate:
   it. A second label is refused for a model of one label. A .csv of whole videos gains the column true_label,
   which is empty for the videos that are left out.
 
+what --evaluate counts:
+  The interval allows for groups, which are a table's column group or the folders below the classes. Videos
+  that the model has learned from, also in an adaptation, are left out; if none is left, that is an error.
+  With --timeline, the annotated time that the model has learned is left out. A model of clips that reads rgb
+  also recognises a clip that was encoded again, scaled, mirrored, or trimmed by up to a quarter at either
+  end. A fine-tuned model has not learned its test clips.
+
+thresholds:
+  With two classes, the likelier one always has a score of 0.5 or more, so a lower threshold has no effect.
+  With several labels, the value replaces the threshold of each label, so 0 lists every score. The threshold
+  of timelines is stored in model.json.
+
+--explain:
+  The shares of the views are log-odds. Their sum is the lead of the label over the second likeliest class,
+  or with several labels over the label's threshold. Each of six moments is frozen in turn, and each of 5 x 5
+  cells is covered in turn; a bar or an orange cell shows how far the log-odds fall. A pale map means that no
+  single cell is needed. Second cameras, tracks and sensors get only a share, and a fine-tuned model of
+  several views gives no shares.
+
+timelines:
+  The last time bin may be shorter, or up to 0.5 s longer. Several .npz files of one model are joined, if
+  their videos have different names. To jump in the video, open the .html as a file or from a server with
+  range requests. Labels in an .mp4 use the system's fonts; Arabic, Hebrew, Indic scripts and Thai also need
+  FriBiDi (apt install libfribidi0 fonts-noto-core). A label that cannot be drawn appears by its number.
+
+--per-person:
+  The columns x, y, width and height are the person's median box in pixels. Timelines and summaries cover
+  only the time in which the person is in view, and a latency counts from the start of that time. A video
+  without anybody gets one row with the reason 'no person was found', and no row in the summary.
+
 kept results:
   Another threshold, duration, time bin or further output computes nothing. Another model, --labels, --fast,
   --timeline or --per-person computes all videos, and the former results stay. Another --rate, --read-as or
@@ -73,6 +103,15 @@ kept results:
   one is read but not computed. Move, copy or rename the folder .NAME.kept together with its output. An
   upgrade that corrects the answers of your model computes all videos again.
 
+jobs, with --workflow-profile or --cores:
+  The command downloads the networks that the nodes need, and divides the videos into parts of equal
+  duration; it has no dry run. Each job loads the model, so a few clips are faster without jobs. A job
+  requests four threads unless you give --threads, and a GPU unless you give --device cpu. It requests four
+  hours, or twice its estimated time if that is more; the profile's set-resources changes that for the rules
+  predict and embed. A failed job is retried twice, or as the profile's retries says. If it still fails, no
+  output is written, and the same command computes what is left. A damaged video fails no job. Outputs other
+  than CSV need the memory for all results, so write them from a compute node if the login node is small.
+
 cameras and streams:
   --per-person, --threshold, --top-k, --fast and --labels apply. The column time is this computer's clock;
   start and end are seconds since the first frame. Answers resume one window after a gap in the frames. A
@@ -80,7 +119,10 @@ cameras and streams:
   In a password, write / ? # % as the codes %2F %3F %23 %25. An address that ends like a video file, such as
   door.mp4, is refused unless you append a ? to it; live.mp4 and stream.mp4 need none. An address in a table
   is never contacted. A number is a camera unless a file or folder has that name. On macOS, the first start
-  waits 20 s for your permission to use the camera."""
+  waits 20 s for your permission to use the camera.
+  A window is as long as a typical training clip, up to 15 s, and a slow model skips windows. A model of
+  recordings sees 15 s and labels the last second, so it may miss brief events and a subject that rests
+  throughout. A model that also reads a second camera, tracks or a sensor cannot watch a stream."""
 _EXAMPLES = """examples:
   cocon predict new/ --model results/videos/model --output labels.csv
   cocon predict new/ --model results/videos/model --threshold 0.7   # or 'none of the classes'
@@ -96,7 +138,6 @@ _EXAMPLES = """examples:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = f"{_RULES}\n\n{_EXAMPLES}"
     add = parser.add_argument
     about = "video files, ranges such as a.mp4@12-15.5, folders, tables; or .npz files of --output"

@@ -30,7 +30,6 @@ _COLUMNS = ["video", "start", "end", "score"]
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = _EXAMPLES
     add = parser.add_argument
     add("query", metavar="QUERY", help="a video, a range of one (clip.mp4@12-15.5), or an English text")

@@ -25,6 +25,15 @@ several tables, and corrections:
   Marks of recordings that have vanished from the table, as when another save has overwritten it, are written
   into joined_labels_1.csv. Delete that file if you have removed them on purpose.
 
+marks of recordings:
+  On the page, Del removes the clicked event, and Z undoes a change. Excerpts are drawn for the test until it
+  has five minutes. If two people have marked the same time, the later answer counts. If their tables have no
+  class in common, as when one marks only grooming and the other only rearing, both answers count. Two people
+  who correct the same proposals agree more than they would on their own.
+  A browser may save your latest marks under a new name, such as labels (1).csv. If the project's table lacks
+  these marks, `cocon run` stops and names a table that has them all. To go on without those marks, move that
+  file into another folder.
+
 answers in the browser:
   A new page also saves the answers that the browser still has and that were never saved. It leaves out a
   save that this command has not seen, and an answer that the table contradicts, unless you choose "Add them".
@@ -46,7 +55,6 @@ _EXAMPLE = """a round of labelling:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = f"{_RULES}\n\n{_EXAMPLE}"
     add = parser.add_argument
     add("results", type=Path, metavar="RESULTS", help="results/<name> of a project")

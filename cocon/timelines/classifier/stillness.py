@@ -3,7 +3,8 @@
 Freezing is a behaviour, but an empty room is not.
 
 A classifier says anything about a scene that training never showed, so the table decides which classes can
-happen in a still one.
+happen in a still one: an event can begin there only if at least 40 % of its class's annotated time is in
+scenes in which nothing moves and nobody is seen.
 """
 
 import numpy as np

@@ -1,4 +1,7 @@
-"""The time step of a project of recordings, and the keys of its recipe that follow from it."""
+"""The time step of a project of recordings, and the keys of its recipe that follow from it.
+
+A project of tracks or sensors that began with 0.2 s adapts its step to each new table by itself.
+"""
 
 import math
 from pathlib import Path

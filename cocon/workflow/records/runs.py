@@ -5,6 +5,9 @@
 * ``changes.patch``: the uncommitted changes of this code, if there were any.
 
 No later run changes such a folder. The record of each result names the run that has made it.
+
+A repetition reads the copies if the originals have changed or are gone. It pretrains on all clips of its
+table, even if the kept run had reused encoders of fewer clips. A password has to be given by ``--config``.
 """
 
 from contextlib import suppress

@@ -1,13 +1,13 @@
 """Nothing is computed twice for a picture that has not changed, and no movement is lost."""
 
 import json
+from collections.abc import Iterable, Iterator
 
 import cv2
 import numpy as np
 import pytest
 
-from benchmarks.unchanged import filmed
-from benchmarks.video_files import moving, write
+from benchmarks.video_files import RATE, moving, write
 from cocon.registry.views import FLOW_ZERO
 from cocon.shards import Shard
 from cocon.video import Instant
@@ -21,6 +21,22 @@ from view_extractors.published import extractor as published
 
 ROOM = (moving(1, 240, 320)[0] // 2 + 60).astype(np.uint8)
 FPS = 10
+
+
+def filmed(scenes: Iterable[np.ndarray], noise: float = 4.0, rate: float = RATE) -> Iterator[np.ndarray]:
+    """Yield RGB frames as from a cheap camera: with noise (sigma in grey levels), 4 % flicker and a clock."""
+    random = np.random.default_rng(0)
+    grain = None
+    for number, scene in enumerate(scenes):
+        height, width = scene.shape[:2]
+        if grain is None:
+            grain = random.normal(0, noise, (2 * height, 2 * width, 3)).astype(np.float32)
+        top, left = random.integers((height, width))
+        light = scene * np.float32(1 + 0.04 * np.sin(1.3 * number))
+        frame = (light + grain[top : top + height, left : left + width]).clip(0, 255).astype(np.uint8)
+        clock = "10:{:02}:{:02}".format(*divmod(int(number / rate + 0.4), 60))
+        cv2.putText(frame, clock, (4, height // 12), cv2.FONT_HERSHEY_SIMPLEX, height / 480, (255, 255, 255))
+        yield frame
 
 
 def with_person(x, y=120, height=12, contrast=40):
