@@ -84,8 +84,8 @@ def encoder(name: str, *, title: str = "") -> Callable[[CodeT], CodeT]:
     as it is. The pretraining ``random`` is the encoder as it is constructed, with any pretrained weights.
 
     For the tracks and sensors of clips, ``network.signal_encoder`` chooses the encoder. Its blocks are (F,
-    160, 15, 1, 1): 15 time steps of the handcrafted features, padded with zeros to 160 channels. Recordings
-    always have our ``tcn``, since their models run without torch.
+    160, 15, 1, 1): 15 time steps of the handcrafted features, padded with zeros to 160 channels. The tracks
+    and sensors of recordings always have our ``tcn``, since their models run without torch.
 
     Args:
         name: its name in the settings; its own are ``network.<name>``.

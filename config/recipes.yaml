@@ -5,7 +5,7 @@ recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: contrastive and cooperative losses
   # between the views, as docs/method.md describes.
   # Command:   cocon run videos/; or eval_<name> of your own dataset, with `recipe: small`
-  # Expected:  see docs/results.md
+  # Findings:  docs/results.md#your-own-data
   small: &small
     extraction: &small_extraction
       fps: 10                     # stored frames per second
@@ -86,7 +86,7 @@ recipes:
 
   # ---- For clips with a second camera, tracks or a sensor, on two cores: cheap encoders, and many contrastive training steps.
   # Command:   cocon run videos/ --table table.csv --view imu=imu/
-  # Expected:  see docs/results.md
+  # Findings:  docs/results.md#your-own-data
   observed:
     extraction: {<<: *small_extraction, fps: 15, brighten: false}   # in a depth video, brightness is distance
     clip:
@@ -120,7 +120,7 @@ recipes:
   # ---- For long recordings of a fixed camera, on two cores: small encoders see the full frame, and keep its spatial layout.
   # For a small subject, `cocon run` adds crops.
   # Command:   cocon run recordings/ --table events.csv
-  # Expected:  see docs/results.md#your-own-data
+  # Findings:  docs/results.md#your-own-data
   recordings:
     extraction:
       fps: 5                      # a frame per time step; `cocon run` takes more for quick events
@@ -186,7 +186,7 @@ recipes:
 
   # ---- For keypoint tracks or sensors without videos: posture and movement are contrasted, a little apart in time.
   # Command:   cocon run tracks/ --table events.csv --rate 30
-  # Expected:  see docs/results.md#your-own-data
+  # Findings:  docs/results.md#your-own-data
   signals:
     clip: {blocks: 4, frames_per_block: 1, stride: 5, predicted_blocks: 2, framing: whole}
     network: {encoder: tcn, width: 16, features: 64}

@@ -15,7 +15,8 @@ similar its features are within a class than between classes.
 With cheapest_views, a model gets a second classifier for `cocon predict --fast`. It reads the most accurate
 set of views whose extraction takes at most 60 % of the whole model's time. It is not written if that set
 loses more than 10 points of accuracy in cross-validation, and on new videos it can lose more. The key heads
-is off by default, since heads hardly help the ensemble.
+trains a linear layer on each view's features, without labels. It is off by default, since it hardly helps the
+ensemble.
 """
 
 import argparse

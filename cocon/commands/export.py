@@ -4,9 +4,9 @@ The folder has the weights, all settings that an embedding depends on (including
 a model card. ``cocon embed`` and ``cocon.load_encoder`` read it on any machine, without the training data.
 With ``--format``, it also has files that PyTorch runs without CoCon.
 
-torchvision has no 2D3D-ResNet, which is the paper's network. Its networks end with a ReLU that ours lack, so
-the printed code removes it. The classifier in the state dict is all zeros. The encoders of tracks, of sensors
-and of the key checkpoints cannot be written in either format.
+torchvision has no 2D3D-ResNet, which is the paper's network. torchvision's networks end with a ReLU that ours
+lack, so the printed code removes it. The classifier in the state dict is all zeros. The encoders of tracks,
+of sensors and of the key checkpoints cannot be written in either format.
 """
 
 import argparse

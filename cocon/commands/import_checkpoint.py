@@ -8,10 +8,10 @@ DPC              2D3D-ResNet-18 and -34            rgb         5 frames of 128 p
 MemDPC           the same                          rgb, flow   the same
 CoCon's authors  the same                          all four    5 frames of 128 px; mask and pose 64 px
 
-A row sees the recipe's crops and stride, scaled to the size of its network. It has only the views of its
-files, and an ensemble only if it has all views. Classifiers and the parts that only served the pretraining
-are dropped. With random weights, our features differed from those of the repositories' classes by at most
-1e-5 of the largest feature.
+An imported encoder sees the recipe's crops and stride, scaled to its network's size and with that network's
+normalisation. Its row in a table has only the views of its files, and an ensemble only if it has all views.
+Classifiers and the parts that only served the pretraining are dropped. With random weights, our features
+differed from those of the repositories' classes by at most 1e-5 of the largest feature.
 
 DPC's pretraining stores no statistics of batch norm, so they are estimated on up to 512 training videos.
 torchvision's networks have no aggregator, and get an untrained one. Its MViT and Swin are not supported, and

@@ -17,16 +17,17 @@ observation, and with several players, only the videos of the first player are l
 In ELAN, an annotation of 1 ms is a point event. The video's offset is added to the times of an .eaf, but not
 to those of tab-delimited text.
 
-Label Studio counts frames at the frameRate of the labeling configuration. Without that file, CoCon takes fps
-from the task's data, or else 24. Of several annotations of a task, the ground truth is read, or else the
-newest. Bounding boxes are not read.
+Label Studio counts frames at the frameRate of the labeling configuration. Without export.labeling.xml beside
+export.json, CoCon takes fps from the task's data, or else 24. Of several annotations of a task, the ground
+truth is read, or else the newest. Bounding boxes are not read.
 
 A table with a row per frame has a header such as frame,groom,rear. The behaviours are the last columns that
 hold only 0 and 1, so SimBA's measurements before them are ignored. Rows are the video's frames, unless there
 is a column of times. Frames with -1 or without a row count as not annotated.
 
-A reference who is none of the observers stops the command. If the table of `cocon predict --evaluate` has no
-row of the training's reference, the labels of the observer with the most rows count as true.
+If --column reference=NAME names none of the observers, `cocon run` stops. If the table of `cocon predict
+--evaluate` has no row of the training's reference, the labels of the observer with the most rows count as
+true.
 """
 
 import argparse

@@ -5,9 +5,8 @@ files of a file manager go with a folder that is otherwise empty.
 
 A user's files stay even with ``--delete-all-output``. If a new file needs the name of one of them, or the
 card was edited, that file is kept under a name such as ``README.old.md``. Any other file of ours that was
-overwritten counts as damaged, and is replaced. If the command is killed during the replacement, the user's
-files are in a hidden folder beside the model, and the next replacement brings them back. A folder with a
-read-only or mounted subfolder cannot be replaced.
+overwritten counts as damaged, and is replaced. A folder with a read-only or mounted subfolder cannot be
+replaced.
 """
 
 import contextlib

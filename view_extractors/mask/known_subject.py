@@ -2,7 +2,6 @@
 
 In a short file an animal may never leave its place, so that no frame shows the floor under it. It is then the
 thing in the scene that has the subject's contrast and size, and at which all movement takes place.
-A subject that never moves at all may be missed.
 """
 
 from collections.abc import Sequence

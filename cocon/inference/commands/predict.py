@@ -84,7 +84,7 @@ thresholds:
   single cell is needed. Second cameras, tracks and sensors get only a share, and a fine-tuned model of
   several views gives no shares.
 
-timelines:
+outputs of timelines:
   The last time bin may be shorter, or up to 0.5 s longer. Several .npz files of one model are joined, if
   their videos have different names. To jump in the video, open the .html as a file or from a server with
   range requests. Labels in an .mp4 use the system's fonts; Arabic, Hebrew, Indic scripts and Thai also need

@@ -26,10 +26,10 @@ several tables, and corrections:
   into joined_labels_1.csv. Delete that file if you have removed them on purpose.
 
 marks of recordings:
-  On the page, Del removes the clicked event, and Z undoes a change. Excerpts are drawn for the test until it
-  has five minutes. If two people have marked the same time, the later answer counts. If their tables have no
-  class in common, as when one marks only grooming and the other only rearing, both answers count. Two people
-  who correct the same proposals agree more than they would on their own.
+  On the page, Del removes the clicked event, and Z undoes a change. If two people have marked the same time,
+  the later answer counts. If their tables have no class in common, as when one marks only grooming and the
+  other only rearing, both answers count. Two people who correct the same proposals agree more than they
+  would on their own.
   A browser may save your latest marks under a new name, such as labels (1).csv. If the project's table lacks
   these marks, `cocon run` stops and names a table that has them all. To go on without those marks, move that
   file into another folder.

@@ -3,8 +3,10 @@
 Freezing is a behaviour, but an empty room is not.
 
 A classifier says anything about a scene that training never showed, so the table decides which classes can
-happen in a still one: an event can begin there only if at least 40 % of its class's annotated time is in
-scenes in which nothing moves and nobody is seen.
+happen in a still one.
+
+A class can begin in a still scene if over 5 % of its annotated time is still. It can begin in an empty scene,
+where nobody is seen either, if at least 40 % of that time is empty.
 """
 
 import numpy as np

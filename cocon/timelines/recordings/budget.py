@@ -1,9 +1,4 @@
-"""Chooses the chunks that are extracted, where there are more hours than the budget.
-
-A chunk lasts 48 s. Half of the chunks are a random sample, and the other half favours chunks with events. The
-metrics count only the random sample, since the chunks that were chosen for their events would raise the
-precision.
-"""
+"""Chooses the chunks that are extracted, where there are more hours than the budget."""
 
 import math
 from collections import Counter, defaultdict
