@@ -96,8 +96,12 @@ class Records:
         return next(filter(None, (self._record(result).get("fault") for result in job.results)), "")
 
     def run(self, job: Job) -> str:
-        """Return the name of the run that has made a job's results; "" if its record names none."""
-        return str(self._record(job.results[0]).get("run", ""))
+        """Return the name of the last run that has made any of a job's results; "" if no record names one.
+
+        A job may renew only some of its results, such as the poses beside unchanged masks.
+        """
+        # The name of a run begins with its time.
+        return max(str(self._record(result).get("run", "")) for result in job.results)
 
     def has_made(self, job: Job) -> bool:
         """Return whether this project has made a job's results, which may otherwise be a user's copies."""

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from cocon.workflow.jobs import Job
 from cocon.workflow.records.store import Records, write_record
 from cocon.workflow.records.times import ResultTimes, State
 from tests.workflow.conftest import LONG_AGO
@@ -193,3 +194,13 @@ def test_a_rebuilt_result_is_newer_only_if_it_differs(text: str) -> None:
     Path(TABLE).unlink()
     run((TABLE,), text=text, is_repair=True)
     assert is_outdated() == (text == "second")
+
+
+@pytest.mark.parametrize("renewed", ["mine/mask", "mine/pose"])
+def test_a_job_is_of_the_last_run_that_has_made_one_of_its_results(tmp_path: Path, renewed: str) -> None:
+    results = ("mine/mask", "mine/pose")
+    last = "2027-01-02_090000_0000"
+    for result in results:
+        name = last if result == renewed else "2027-01-01_170000_ffff"
+        write_record(Records(tmp_path).path(result), {"run": name})
+    assert Records(tmp_path).run(Job(results, {}, {})) == last
