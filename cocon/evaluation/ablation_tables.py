@@ -6,6 +6,7 @@ The terminal shows all of them. The files for a paper have the accuracies and th
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from statistics import mean
+from typing import Any
 
 from cocon.config.schema import Clip
 from cocon.config.sweeps import short_key
@@ -66,15 +67,26 @@ def setting_of(ablation: AblationResult) -> str:
     datasets = ablation.settings.get("datasets", {})
     for section in ablation.settings.get("ablations", {}).values():
         name = section["dataset"]
-        source = datasets.get(name, {}).get("pretrain_on")
-        sentences.append(f"Tested on {name}, pretrained on {source}." if source else f"Tested on {name}.")
-        recipe = ablation.settings.get("recipes", {}).get(datasets.get(name, {}).get("recipe"), {})
+        dataset = datasets.get(name, {})
+        tested = f"Tested on {_with_classes(name, dataset)}"
+        if source := dataset.get("pretrain_on"):
+            tested += f", pretrained on {_with_classes(source, datasets.get(source, {}))}"
+        sentences.append(f"{tested}.")
+        imported = [row for row in section.get("pretrainings", []) if row in dataset.get("checkpoints", {})]
+        sentences += [f"The row {row} was trained elsewhere, maybe on the test videos." for row in imported]
+        recipe = ablation.settings.get("recipes", {}).get(dataset.get("recipe"), {})
         followed = Clip(framing=recipe.get("clip", {}).get("framing", "centre")).follows
         if followed and "clip.framing" not in section.get("sweep", {}):
             sentences.append(f"The crops of all views follow the view {followed}.")
     if not ablation.seen.keys().isdisjoint(ablation.cells[0].splits):
         sentences.append(seen_sentence(ablation.seen))
     return " ".join(sentences)
+
+
+def _with_classes(name: str, dataset: Mapping[str, Any]) -> str:
+    """Return the name of a data set, with the number of its classes if only some are used."""
+    classes = dataset.get("classes")
+    return f"{name} ({len(classes)} of its classes)" if classes else name
 
 
 def notes_of(ablation: AblationResult) -> list[str]:
@@ -157,12 +169,17 @@ def _accuracies(
 
 
 def _differences(ablation: AblationResult, cells: Sequence[AblationCell]) -> Iterator[Table]:
-    """Yield a table of the paired differences to each reference."""
+    """Yield a table of the paired differences to each reference, unless earlier tables have all its pairs."""
     measure = cells[0].measure
-    for reference in references_in(cells):
+    references = references_in(cells)
+    for position, reference in enumerate(references):
         differences = {
             cell: paired for cell in cells for paired in cell.comparisons if paired.reference == reference
         }
+        earlier = references[:position]
+        is_pretraining = any(cell.pretraining == reference for cell in cells)
+        if is_pretraining and all(cell.pretraining in earlier for cell in differences):
+            continue
         name = next(iter(ablation.variants), cells[0].variant) if reference == FIRST_VARIANT else reference
         title = f"{heading(measure)}: difference to {name} on the same {what_is_tested(measure)}"
         entries = {cell: _difference(paired) for cell, paired in differences.items()}

@@ -95,6 +95,23 @@ def test_the_tables_for_a_paper_have_a_column_per_swept_key_and_say_their_settin
     assert r"| R\&D\_50% | all | +15.0 [" in markdown
 
 
+def test_a_caption_names_a_part_of_the_classes_and_rows_from_elsewhere() -> None:
+    settings = {
+        "ablations": {"few": {"dataset": "demo", "pretrainings": ["cocon", "theirs"]}},
+        "datasets": {"demo": {"classes": ["a", "b"], "checkpoints": {"theirs": {}, "unused": {}}}},
+    }
+    assert ablation("--latex", "a.tex", "--settings", json.dumps(settings)) == 0
+    caption = next(line for line in Path("a.tex").read_text("utf-8").splitlines() if r"\caption" in line)
+    assert "Tested on demo (2 of its classes). The row theirs was trained elsewhere" in caption
+    assert "unused" not in caption
+
+
+@pytest.mark.parametrize(("second", "tables"), [(GIVEN, 1), ("labels=all", 2), (f"{GIVEN} labels=all", 2)])
+def test_no_table_only_negates_an_earlier_one(second: str, tables: int) -> None:
+    assert ablation("--references", "cocon", second, "--markdown", "a.md") == 0
+    assert Path("a.md").read_text("utf-8").count("difference to") == tables
+
+
 def drawn(figure: str) -> tuple[list[str], list[int]]:
     """The texts of a figure, and the number of points of each line."""
     assert run("curves", "--ablation", "a.json", "--figure", figure, "--output", "a.svg") == 0
