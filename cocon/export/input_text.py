@@ -5,7 +5,7 @@ from cocon.registry.views import FLOW_ZERO, view_named
 
 _VALUES = {
     "photograph": "red, green and blue from 0 to 255",
-    "vectors": f"the motion to the right and downwards, as {FLOW_ZERO} + 127 * px / {{bound}}, from 1 to 255",
+    "vectors": "the motion {span} to the right and downwards, as {zero} + 127 * px / {bound}, from 1 to 255",
     "silhouette": "0 on the background and up to 255 on the subject",
     "heatmaps": "a heatmap from 0 to 255 for each of COCO's keypoints",
     "grey": "the pictures of its plugin, from 0 to 255",
@@ -37,7 +37,11 @@ def describe_input(config: EncoderConfig, view: str) -> str:
     shape = input_shape(config, view)
     extraction = config.views[view].extraction
     short_side = extraction["short_side"]
-    values = _VALUES[view_named(view).content].format(bound=extraction.get("bound"))
+    reference_fps = extraction.get("reference_fps")
+    span = f"in 1/{reference_fps:g} s" if reference_fps else "until the video's next frame"
+    values = _VALUES[view_named(view).content].format(
+        span=span, zero=FLOW_ZERO, bound=extraction.get("bound")
+    )
     crop = _CROPS[config.clip.framing].format(short_side=short_side, crop=shape[-1])
     made = ""
     if view_named(view).content != "photograph":

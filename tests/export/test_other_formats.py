@@ -95,6 +95,10 @@ def test_pytorch_alone_runs_the_programs(
     text = describe_input(read_config(folder), "flow")
     assert all(part in text for part in ("(B, 2, 2, 2, 20, 20)", "128 + 127 * px / 3", "28 px", "farneback"))
     assert text in capsys.readouterr().out
+    assert "the motion until the video's next frame" in text
+    config = read_config(folder)
+    config.views["flow"].extraction["reference_fps"] = 25.0
+    assert "the motion in 1/25 s" in describe_input(config, "flow")
     with zipfile.ZipFile(folder / "flow.pt2") as archive:
         contents = {Path(name).name: archive.read(name) for name in archive.namelist()}
     assert contents[DESCRIPTION].decode() == text
