@@ -272,9 +272,7 @@ def _check(results: Path, count: int, output: Path | None) -> None:
     if output and output.suffix.lower() not in (".csv", ".html"):
         raise ConfigError(f"{output}: unknown format", "use .html for a page, or .csv for a table")
     if output and _is_table(output) and output.exists():
-        raise ConfigError(
-            f"{output} already exists, and may hold labels", "choose another name, or delete it"
-        )
+        raise ConfigError(f"{output} already exists, and may hold labels", "choose another name")
     if not (results / "manifest.csv").is_file() and not (results / "instants").is_dir():
         raise ConfigError(
             f"{results} holds no results of a dataset",

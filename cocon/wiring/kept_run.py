@@ -35,7 +35,7 @@ from cocon.workflow.records.store import RUN_VARIABLE
 
 _COMMENT = """\
 # The settings of a run. A key that they leave out had the value under `made: defaults`.
-# In an empty folder with the same videos, this repeats the run:
+# In an empty folder with the same videos and weights, this repeats the run:
 #   {command}
 """
 #: the options of Snakemake's plugins that take a secret, such as --storage-s3-secret-key

@@ -80,7 +80,7 @@ def run(args: argparse.Namespace) -> None:
     summary = f"{args.output}: {len(found):,} to label"
     tested = sum(suggestion.split == "test" for suggestion in found)
     if tested:
-        summary += f", of which {tested:,} are random, for the test"
+        summary += f", with {tested:,} drawn at random for the test"
     say(summary)
     if args.output.suffix.lower() == ".html":
         say("Open it in a browser, label, and save. Then: cocon run VIDEOS --table labels.csv")
