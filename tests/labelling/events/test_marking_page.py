@@ -253,8 +253,9 @@ def test_a_whole_round_gives_a_model_and_a_prefilled_page(
     Path("short.yaml").write_text(SETTINGS.replace("[cocon]", "[cmc]"))
     Path("rec").mkdir()
     starts = [4, 13, 20, 30, 37]
-    for name in ("rec/a", "rec/b", "rec/c", "new"):
-        write_tracks(f"{name}.csv", starts, seconds=44)
+    # Equal files would count as one recording.
+    for seconds, name in enumerate(("rec/a", "rec/b", "rec/c", "new"), start=44):
+        write_tracks(f"{name}.csv", starts, seconds=seconds)
     # Snakemake cannot run inside the browser driver's event loop.
     run = [sys.executable, "-m", "cocon", "run", "rec/", "--rate", "20", "--configfile", "short.yaml"]
     suggest = ["suggest", "results/rec", "-n", "12", "--output", "label.html"]
