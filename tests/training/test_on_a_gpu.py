@@ -89,6 +89,7 @@ def test_what_a_gpu_has_saved_a_cpu_continues(context: Any, caplog: pytest.LogCa
     there = pretraining(context("cpu"), "cpc", 4)
     path = here.state.save(here.state_dict(), 2)
     there.reporter._silent = False
+    caplog.set_level("INFO", "cocon")
     there._restore(path)
     losses(there, 1)
     assert "made with bf16" in caplog.text
