@@ -3,7 +3,7 @@
 # `cocon run videos/`. Beside X-CLIP it has DINOv2, where that command takes MobileNet. config.yaml includes this file.
 # Command:   snakemake --cores 8 eval_hmdb51_small
 # Hardware:  no GPU is needed; the command says how long it takes
-# Expected:  we have run only its subset JHMDB: see docs/results.md. These are linear probes on frozen
+# Findings:  we have run only its subset JHMDB: docs/results.md#your-own-data. These are linear probes on frozen
 #            features, so the paper's fine-tuned figures are not comparable.
 datasets:
   hmdb51_small:
