@@ -190,7 +190,8 @@ def test_the_file_gives_the_same_bytes_in_an_empty_folder(tmp_path: Path) -> Non
     assert "Nothing to be done" in workflow.run(*targets, "--configfile", str(file))
 
     expected = results_in(workflow.folder)
-    assert {Path(name).suffix for name in expected} == {".safetensors", ".h5", ".npz", ".json", ".csv"}
+    suffixes = {Path(name).suffix for name in expected}
+    assert suffixes == {".safetensors", ".h5", ".npz", ".json", ".csv", ".tex", ".md", ".svg"}
     (workflow.folder / "distances.py").write_text(HELPER.replace("a - b", "a + b"))
     for name in ("near.py", "table.csv", "study.yaml"):
         (workflow.folder / name).unlink()

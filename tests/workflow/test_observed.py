@@ -21,6 +21,7 @@ from cocon.cli import main
 from cocon.training.class_similarity import unit_rows
 from tests.commands.test_run import cocon_run
 from tests.signals.animals import wandering
+from tests.tables import read_csv
 from tests.timelines.workflow.test_events import film
 
 pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("warm_python")]
@@ -249,9 +250,13 @@ def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
     assert (results / "model/side.video.onnx").exists()
     assert not list(results.glob("model/emg*"))
     assert [path.stem for path in results.glob("instants/*.sway.npz")] == ["acc.sway"]
-    assert (
-        "inflated: the encoders have seen emg of the held-out groups" in (results / "report.html").read_text()
-    )
+    # The encoders have not seen the tested group, and so not its emg either.
+    tested = {row["group"] for row in read_csv(results / "events.csv") if row["split"] == "test"}
+    pretrained = {row["group"] for row in read_csv(results / "pretraining.csv") if row["split_1"] == "train"}
+    assert tested
+    assert pretrained
+    assert tested.isdisjoint(pretrained)
+    assert "inflated" not in (results / "report.html").read_text()
 
 
 @pytest.mark.usefixtures("project")
