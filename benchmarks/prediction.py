@@ -13,7 +13,6 @@ for a clip over this one's.
 import argparse
 import cProfile
 import json
-import os
 import pstats
 import statistics
 import subprocess
@@ -30,6 +29,7 @@ import numpy as np
 import psutil
 
 import cocon
+from benchmarks.growing import cpu_seconds_of_children
 from cocon.data.reader import read_windows
 from cocon.datasets.inputs import videos_from
 from cocon.export.parameters import settings_of
@@ -108,12 +108,9 @@ class BareWork:
 
 def python_seconds(arguments: Sequence[str]) -> float:
     """Run Python with these arguments, and return the CPU time of all its processes."""
-    before = os.times()
+    before = cpu_seconds_of_children()
     subprocess.run([sys.executable, *arguments], check=True, stdout=subprocess.DEVNULL)
-    after = os.times()
-    user = after.children_user - before.children_user
-    system = after.children_system - before.children_system
-    return round(user + system, 2)
+    return round(cpu_seconds_of_children() - before, 2)
 
 
 def first_clip(model: Path, video: Path) -> dict[str, float]:

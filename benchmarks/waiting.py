@@ -17,7 +17,6 @@ of 5 s took 2.0 s, and those of 18.5 minutes took 29 s.
 
 import argparse
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -29,6 +28,7 @@ from pathlib import Path
 
 import numpy as np
 
+from benchmarks.growing import cpu_seconds_of_children
 from benchmarks.video_files import write
 from cocon.files import videos_below
 from cocon.video import duration, open_video
@@ -80,10 +80,9 @@ def short(model: Path, recording: Path, repeats: int, folder: Path) -> dict[str,
 
 def long(model: Path, recordings: Sequence[Path]) -> dict[str, float]:
     """Time the timelines of whole recordings against their duration."""
-    before = os.times()
+    before = cpu_seconds_of_children()
     seconds = timelines(model, recordings)
-    after = os.times()
-    cpu = after.children_user + after.children_system - before.children_user - before.children_system
+    cpu = cpu_seconds_of_children() - before
     played = sum(map(duration, recordings))
     return {"seconds": seconds, "cpu_seconds": cpu, "played": played, "ratio": played / seconds}
 

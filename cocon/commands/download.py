@@ -2,9 +2,9 @@
 
 Besides our four models, it takes image encoders of transformers with a fixed input size, and V-JEPA 2,
 VideoMAE, TimeSformer, ViViT or VideoPrism. Of these video models, only V-JEPA 2 has been run with its real
-weights. SigLIP needs `pip install sentencepiece`. Such a model stays at the revision of its first download,
-so name @revision to get the same weights on every machine. A saved model knows its pretrained models by their
-hashes; if you have moved the folder of one, run this command once on the new folder.
+weights. SigLIP needs `pip install sentencepiece`. A model other than our four stays at the revision of its
+first download, so name @revision to get the same weights on every machine. A saved model knows its pretrained
+models by their hashes; if you have moved the folder of one, run this command once on the new folder.
 
 The models see evenly spaced full frames of each segment of 2.4 s. X-CLIP is used without its transformer
 across frames and its prompt generator, and reads English texts of up to 75 tokens. V-JEPA 2's tokens are

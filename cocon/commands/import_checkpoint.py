@@ -14,7 +14,7 @@ Classifiers and the parts that only served the pretraining are dropped. With ran
 differed from those of the repositories' classes by at most 1e-5 of the largest feature.
 
 DPC's pretraining stores no statistics of batch norm, so they are estimated on up to 512 training videos.
-torchvision's networks have no aggregator, and get an untrained one. Its MViT and Swin are not supported, and
+torchvision's networks have no aggregator, and get an untrained one. MViT and Swin are not supported, and
 neither is a ResNet-50. Flow, masks and heatmaps come from our extractors, which differ from the authors'. A
 fine-tuned file of CoCon's authors for rgb cannot be told from one of DPC, and is read as DPC's.
 """

@@ -156,9 +156,9 @@ def _count(answers: Collection[Answer], names: Iterable[str], threshold: float =
     """Return the counts of the named classes, in their order."""
     clips = Counter(answer.label for answer in answers)
     accepted = [answer for answer in answers if answer.score >= threshold]
-    found = Counter(answer.predicted for answer in accepted if answer.predicted == answer.label)
+    hits = Counter(answer.predicted for answer in accepted if answer.predicted == answer.label)
     false_alarms = Counter(answer.predicted for answer in accepted if answer.predicted != answer.label)
-    return [ClassCounts(name, clips[name], found[name], false_alarms[name]) for name in names]
+    return [ClassCounts(name, clips[name], hits[name], false_alarms[name]) for name in names]
 
 
 def _at_thresholds(answers: Collection[Answer], sizes: Mapping[str, int]) -> Iterator[ThresholdCounts]:

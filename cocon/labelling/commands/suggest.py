@@ -69,16 +69,16 @@ def run(args: argparse.Namespace) -> None:
     """Print the suggestions, or write them and say how to go on."""
     from cocon.labelling.suggestions import suggest
 
-    found = suggest(args.results, args.n, args.output, shards=args.shards)
+    suggestions = suggest(args.results, args.n, args.output, shards=args.shards)
     if not args.output:
         rows = [["video", "start", "end", "split", "reason"]]
-        for video, start, end, split, reason in found:
+        for video, start, end, split, reason in suggestions:
             times = ["" if time is None else f"{time:.3f}" for time in (start, end)]
             rows.append([printable(video), *times, split, reason])
         say(aligned(rows))
         return
-    summary = f"{args.output}: {len(found):,} to label"
-    tested = sum(suggestion.split == "test" for suggestion in found)
+    summary = f"{args.output}: {len(suggestions):,} to label"
+    tested = sum(suggestion.split == "test" for suggestion in suggestions)
     if tested:
         summary += f", with {tested:,} drawn at random for the test"
     say(summary)
