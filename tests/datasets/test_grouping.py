@@ -5,6 +5,7 @@ import shutil
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from itertools import product
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -112,6 +113,39 @@ def test_a_column_of_persons_is_the_group(title: str) -> None:
     }
 
 
+def table_of_paths(pattern: str) -> str:
+    """Return a table without groups, in which four persons do each of two classes twice."""
+    clips = product(("run", "sit"), range(4), range(2))
+    lines = [f"{pattern.format(label, person, take)}.mp4,{label}" for label, person, take in clips]
+    return "\n".join(["video,label", *lines])
+
+
+@pytest.mark.parametrize(
+    ("pattern", "prefix"), [("{0}/p{1}/{2}", "p"), ("all/{0}_/p{1}/{2}", "p"), ("{2}_{0}_g{1}", "g")]
+)
+def test_the_paths_name_the_groups_of_a_table_that_has_none(pattern: str, prefix: str) -> None:
+    videos = listed(table_of_paths(pattern)).values()
+    assert {(video.group, video.splits["1"]) for video in videos} == {
+        *((f"{prefix}{number}", "train") for number in range(3)),
+        (f"{prefix}3", "test"),
+    }
+
+
+def test_a_folder_is_no_group_unless_it_lies_in_that_of_a_class() -> None:
+    videos = listed(table_of_paths("year{2}/month{1}/{0}"))
+    assert all(video.group == name for name, video in videos.items())
+
+
+def test_a_kept_split_that_divides_the_folder_of_a_person_is_chosen_again() -> None:
+    table = table_of_paths("{0}/p{1}/{2}")
+    known = {"known_files": Path("results/known_files.json")}
+    listed(table)
+    by_take = [f"{line},{'test' if '/1.' in line else 'train'}" for line in table.splitlines()[1:]]
+    run(dataset(table=write(Path("labels.csv"), "\n".join(["video,label,split", *by_take])), **known))
+    tested = {video.group for video in listed(table, **known).values() if video.splits["1"] == "test"}
+    assert tested == {"p3"}
+
+
 def test_a_single_person_is_no_group_and_the_column_group_comes_first() -> None:
     assert listed("video,label,subject\n" + rows(8, lambda number: ",me"))["00"].group == "00"
     assert listed("video,label,subject,group\n" + rows(8, lambda n: f",s{n},g{n // 2}"))["00"].group == "g0"
@@ -215,9 +249,10 @@ def test_no_split_that_is_chosen_divides_what_belongs_together(kind: str, seed: 
     settings = dataset(observed={"imu": {"files": "imu"}}, **keys[kind])
     for count in (18, 9):
         planted.grow(random, count, has_persons=seed % 2 == 1)
+        persons = planted.persons if seed == 1 else dict.fromkeys(planted.persons, "")  # else only in folders
         if kind == "fit":
             given = [
-                Video(name, Path(f"videos/{name}.mp4"), label, planted.persons[name], {})
+                Video(name, Path(f"videos/{name}.mp4"), label, persons[name], {})
                 for name, label in planted.labels.items()
             ]
             table_of_given(settings, given).write(table)
@@ -227,7 +262,7 @@ def test_no_split_that_is_chosen_divides_what_belongs_together(kind: str, seed: 
             generate_table(settings, with_classes=True).write(table)
             start_following(settings)
         elif kind != "folders":
-            lines = [f"{name}.mp4,{label},{planted.persons[name]}" for name, label in planted.labels.items()]
+            lines = [f"{name}.mp4,{label},{persons[name]}" for name, label in planted.labels.items()]
             write(table, "\n".join(["video,label,participant", *lines]))
         videos = run(settings).videos
         planted.check(videos)

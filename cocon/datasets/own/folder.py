@@ -37,6 +37,7 @@ from cocon.datasets.labels.table import need_videos_and_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.own.following import FollowedTable, follow_folders, is_followed
+from cocon.datasets.own.levels import groups_in_paths
 from cocon.datasets.own.paths import path_below, place_of
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
@@ -96,7 +97,12 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         check_one_label(videos, literal=settings.literal_labels)
     if split_columns["1"] in columns and not settings.folds:
         return videos
-    return with_dealt_roles(settings, videos, "group" in columns)
+    if "group" in columns:
+        return with_dealt_roles(settings, videos, grouped=True)
+    paths = [PurePosixPath(video.path.as_posix()) for video in videos]
+    groups = groups_in_paths(paths, (video.label for video in videos))
+    videos = [replace(video, group=group or video.group) for video, group in zip(videos, groups, strict=True)]
+    return with_dealt_roles(settings, videos, grouped=any(groups))
 
 
 def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:
@@ -157,7 +163,7 @@ def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: 
     Args:
         settings: the data set's section of the configuration.
         videos: its videos.
-        grouped: whether the table has a column of groups.
+        grouped: whether the table or the paths name groups.
 
     Raises:
         DatasetError: they cannot be divided into the folds.

@@ -16,7 +16,7 @@ from cocon.datasets.grouping import joined_groups, with_whole_groups
 from cocon.datasets.labels.sets import labels_in, rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.held_out import groups_to_hold_out
-from cocon.datasets.own.levels import FolderLevels, Place, group_in_name
+from cocon.datasets.own.levels import FolderLevels, Place, groups_in_paths
 from cocon.datasets.split_column import dividing_roles
 from cocon.errors import DatasetError
 from cocon.files import write_csv
@@ -280,7 +280,7 @@ def table_from_videos(
     labels = rarest_labels(cells) if multi_label else cells
     video_ids = [video_id(file, folder / file) for file in files]
     given = [video.group if video.group != video.id else "" for video in videos]
-    names = given if any(given) else map(group_in_name, files)
+    names = given if any(given) else groups_in_paths(files, labels)
     groups = [name or own_id for name, own_id in zip(names, video_ids, strict=True)]
     split = given_roles = dividing_roles(videos)
     if not given_roles:

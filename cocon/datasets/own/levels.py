@@ -7,6 +7,7 @@ from pathlib import PurePosixPath
 from typing import NamedTuple, Self
 
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, role_of
+from cocon.text.words import look_alike
 
 #: Matches the group in a name like UCF101's v_Biking_g05_c02.
 _GROUP = re.compile(r"(?:^|_)(g\d+)(?=_|$)")
@@ -122,6 +123,19 @@ def group_in_name(video: PurePosixPath) -> str:
     """Return the group in a file name such as ``v_walking_g01_c02.avi``, or "" if there is none."""
     match = _GROUP.search(video.stem)
     return match[1] if match else ""
+
+
+def groups_in_paths(videos: Sequence[PurePosixPath], labels: Iterable[str]) -> list[str]:
+    """Return the group that each video's path names, or "", where the labels do not come from the folders.
+
+    A folder is a group only below a folder that is named after a class, since others may mean anything.
+    """
+    classes = {look_alike(label) for label in set(labels) if label}
+    places = FolderLevels.of(videos).places(videos)
+    return [
+        place.group if look_alike(place.label) in classes else group_in_name(video)
+        for video, place in zip(videos, places, strict=True)
+    ]
 
 
 def _name_at(level: int, parts: Folders) -> str:
