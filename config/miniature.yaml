@@ -1,4 +1,4 @@
-# The paper's pipeline in miniature, to try everything on a laptop before a run of three days.
+# The paper's pipeline in miniature, to try everything on a laptop before a run of days.
 # Command:   snakemake --cores 8 eval_hmdb51 --configfile config/miniature.yaml
 #            The same with eval_hmdb51_improved trains by our recipe, config/improved.yaml.
 # Hardware:  no GPU is needed; a dry run (-n) says how long it takes

@@ -86,7 +86,8 @@ ON_PURPOSE = (
         topic="precision",
         ours="A GPU that has bfloat16 trains in that mixed precision, and with TF32.",
         theirs="All training is in float32.",
-        reason="It saves time and memory. `amp: off` and `tf32: false` turn it off.",
+        reason="It saves time and memory. `amp: off` in the recipe and `tf32: false` under `jobs` turn it "
+        "off.",
         file="train/model_trainer.py, test/test.py",
     ),
     Difference(

@@ -52,9 +52,10 @@ limits:
   from above resembles standing. Labels help most if one class fills nearly all footage, and they are needed
   if the model has no pretrained view. Adapting reads whole frames, so if you will label each person, give
   clips of one person each. It takes about as long as a prediction of the footage.
-  Fine-tuned models, and models of recordings from tracks or sensors alone, cannot be adapted. For other
-  models of recordings, adapting only centres the features, and after ordinary footage alone, the model can
-  raise more false alarms. Such a model also seldom warns of another camera, so measure it there."""
+  Fine-tuned models, models of several labels per clip, and models of recordings from tracks or sensors alone
+  cannot be adapted. For other models of recordings, adapting only centres the features, and after ordinary
+  footage alone, the model can raise more false alarms. Such a model also seldom warns of another camera, so
+  measure it there."""
 _EXAMPLES = """examples:
   cocon adapt ward_b/ --model results/videos/model --output ward_b_model
   cocon adapt monday.mp4 acted/ --model results/videos/model --output ward_b_model   # acted/fall/a.mp4"""

@@ -8,9 +8,9 @@ any other model. An adapted bundle is kept as NAME.old, unless the new model was
 same name.
 With --output alone, it adds the ONNX files to a model that lacks them.
 
-A bundle needs torch if its project began on a machine with a GPU, since it then has V-JEPA 2, and its other
-pretrained models are not in int8. So does a bundle with a pretrained model other than X-CLIP, DINOv2 and
-MobileNet, with a large backend such as RAFT, or with a plugin that uses torch. Predictions on a GPU, and
+The bundle of a default model of clips needs torch if its project began on a machine with a GPU, since it then
+has V-JEPA 2, and X-CLIP is not in int8. So does a bundle with a pretrained model other than X-CLIP, DINOv2
+and MobileNet, with a large backend such as RAFT, or with a plugin that uses torch. Predictions on a GPU, and
 texts for --labels or for a search, always need torch.
 
 A fine-tuned model predicts from one crop, so a protocol with test_crops: 10 can report a higher figure. Its
