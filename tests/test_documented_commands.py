@@ -218,6 +218,7 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     script = [warm.folder() / "python", REPOSITORY / "examples" / "ut_interaction.py"]
     subprocess.run([*script, interactions / "videos", "--output", interactions], check=True)
     stand_in_videos(folder, ["ucf101", "hmdb51", "kinetics400"])
+    (folder / "data" / "jhmdb").symlink_to("hmdb51")
     subprocess.run([warm.folder() / "cocon", "run", "-n", "videos/"], cwd=folder, check=True)
     (folder / ".videos.yaml.json").unlink()  # or each dry run would keep its options for the next
     written = folder / "videos.csv"
