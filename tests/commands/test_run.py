@@ -239,12 +239,13 @@ def cocon_run(*arguments: str, status: int = 0) -> str:
     return result.stdout + result.stderr
 
 
-def test_results_without_their_settings_get_no_published_models(clips: Path) -> None:
+def test_deleted_settings_are_written_again_with_the_published_models(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
-    Path("results/my_clips").mkdir(parents=True)
-    begin_with(Path("results/my_clips"), "0.5.0")
+    described(clips)
+    begin_with(Path("results/my_clips"))
+    Path("my_clips.yaml").unlink()
     section = load_config(CONFIG, *described(clips)[1]).datasets["my_clips"]
-    assert section.published_models == ()
+    assert section.published_models[:2] == ("xclip", "mobilenet")
 
 
 def test_without_a_network_one_option_goes_without_published_models(

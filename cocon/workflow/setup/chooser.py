@@ -114,12 +114,9 @@ class Chooser:
         self, named: Sequence[str] | None, overwrite: bool, model_views: Sequence[str] = ()
     ) -> None:
         """Choose the pretrained models for frozen views, and check that the used ones are available."""
-        models: Sequence[str] = ()
         if named is not None:
             reason = "You have named the pretrained models."
             models = named
-        elif self.results.exists() and not overwrite:  # their settings were deleted
-            reason = "Existing results get no extra views unless you ask for them."
         else:
             reason, models = self._usual_models(are_used=not model_views)
         self.new.choose_for_dataset(reason, published_models=list(models))
