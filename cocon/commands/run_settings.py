@@ -127,9 +127,11 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
             )
         if models is not None and list(models) != list(section.published_models):
             overrides[name]["published_models"] = list(models)
-        if name in overrides:
-            flags = " and ".join(dict.fromkeys(OPTIONS_OF_KEYS.get(key, key) for key in overrides[name]))
-            keys_to_set = ", ".join(f"`{key}`" for key in overrides[name])
+        # A dry run has not written the keys that a real run keeps in a folder's settings.
+        unkept = [key for key in overrides.get(name, ()) if not (choices.dry_run and key in keys)]
+        if unkept:
+            flags = " and ".join(dict.fromkeys(OPTIONS_OF_KEYS.get(key, key) for key in unkept))
+            keys_to_set = ", ".join(f"`{key}`" for key in unkept)
             log.info("%s applies to this run only; to keep it, set %s for %s", flags, keys_to_set, name)
     return overrides
 

@@ -276,6 +276,7 @@ def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
     assert "download" not in jobs_in(output)
     assert output.count("Job stats:") == 1
     assert "Reason" not in output, "single jobs are shown only with -v"
+    assert "this run only" not in cocon_run(str(clips), "--model-views", "mobilenet", "-n")
 
 
 @pytest.mark.parametrize("options", [["-n"], []])

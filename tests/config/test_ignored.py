@@ -188,3 +188,15 @@ def test_sections_name_keys_that_they_have() -> None:
 def test_nothing_is_said_of_the_shipped_configuration(repository: Path) -> None:
     for name in ("config.yaml", "config/ut_interaction.yaml"):
         assert list(ignored_keys(load_config(repository / "config.yaml", repository / name))) == []
+
+
+def test_given_encoders_are_not_passed_over_for_those_of_another_dataset() -> None:
+    keys = {"datasets.other": DEMO | {"encoders": "theirs"}}
+    assert ignored(keys) == []
+    with pytest.raises(ValueError, match="takes the encoders of mine, so give the key to mine"):
+        ignored(keys | {"datasets.other.pretrain_on": "mine"})
+
+
+def test_none_is_not_the_name_of_a_pretrained_model() -> None:
+    config = Config.model_validate(with_keys(BASE, {"datasets.mine.published_models": "none"}))
+    assert config.datasets["mine"].published_models == ()

@@ -9,8 +9,10 @@ from pydantic import (
     Field,
     RootModel,
     ValidationError,
+    ValidationInfo,
     WrapSerializer,
     WrapValidator,
+    field_validator,
     model_validator,
 )
 
@@ -157,6 +159,19 @@ class _Dataset(Section):
     card_accuracies: bool = Field(
         False, description="export_<name> evaluates the encoders first, and the model card has the accuracies"
     )
+
+    @field_validator("published_models")
+    @classmethod
+    def _none_is_no_model(cls, models: tuple[str, ...]) -> tuple[str, ...]:
+        """Read ``none`` as the option ``--published-models`` does."""
+        return () if models == ("none",) else models
+
+    @field_validator("encoders")
+    @classmethod
+    def _has_one_source_of_encoders(cls, encoders: Path | None, info: ValidationInfo) -> Path | None:
+        if encoders and (source := info.data.get("pretrain_on")):
+            raise ValueError(f"this dataset takes the encoders of {source}, so give the key to {source}")
+        return encoders
 
     @model_validator(mode="after")
     def _observed_views_fit(self) -> Self:
