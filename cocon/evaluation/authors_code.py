@@ -77,7 +77,7 @@ ON_PURPOSE = (
     ),
     Difference(
         topic="steps of pretraining",
-        ours="The optimiser steps after every batch.",
+        ours="The optimiser steps after every global batch.",
         theirs="It steps after three of four batches.",
         reason="Their condition for accumulating gradients is inverted.",
         file="train/model_trainer.py",
@@ -86,8 +86,8 @@ ON_PURPOSE = (
         topic="precision",
         ours="A GPU that has bfloat16 trains in that mixed precision, and with TF32.",
         theirs="All training is in float32.",
-        reason="It saves time and memory. `amp: off` in the recipe and `tf32: false` under `jobs` turn it "
-        "off.",
+        reason="It saves time and memory. To turn it off, set `amp: off` under `pretraining` and "
+        "`evaluation.finetune`, and `tf32: false` for each training under `jobs`.",
         file="train/model_trainer.py, test/test.py",
     ),
     Difference(

@@ -1,8 +1,9 @@
 """Label videos with a model, or by the names of classes without any training.
 
 Every video gets a row: video, label, score, and a reason if it is unlike the training, is damaged, or cannot
-be read. Only the last gives the exit status 3. With --output or --summary, each video's result is kept in
-the folder .NAME.kept beside that file, so the same command computes only the videos that are new or changed.
+be read. Only the last gives the exit status 3. A model of recordings gives its warnings of another subject or
+scene in the terminal and in --summary. With --output or --summary, each video's result is kept in the folder
+.NAME.kept beside that file, so the same command computes only the videos that are new or changed.
 The address of a stream, or the number of a camera, is watched until Ctrl-C; its rows are appended to a .csv.
 """
 
