@@ -327,6 +327,8 @@ class Notice:
 
     def _smaller(self) -> Iterator[str]:
         """Suggest the data set's small variant, if it has one and this run takes days."""
+        if self.verb == "ablation":  # its target is not named after a data set
+            return
         twin = f"{self.dataset}_small"
         if (self._hours or 0) >= _LONG_RUN_HOURS and twin in self.config.datasets:
             time = Notice(self.config, self.verb, twin, self.cores, self.gpus)._hours

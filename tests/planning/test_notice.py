@@ -38,6 +38,7 @@ def test_the_paper_takes_days_and_its_twin_hours(config: Config) -> None:
     assert "The target eval_hmdb51_small takes roughly" in paper
     assert "download: 3.0 GB (HMDB51 2.1 GB, X-CLIP B/32 0.8 GB, DINOv2 S/14 88 MB)" in twin
     assert " hours at typical speeds" in twin
+    assert "The target" not in said(config, "ablation_hmdb51", gpus=1)
 
 
 def test_differences_from_the_paper_and_seen_test_videos_are_named(config: Config) -> None:
