@@ -37,7 +37,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--pretraining",
         default="",
-        help="pretraining that curves, confusion and neighbours show; default: cocon, or the last one",
+        help="pretraining that curves, confusion and neighbours show; default: that of the saved model",
     )
 
 

@@ -311,8 +311,15 @@ def without_checkpoints(rows: Iterable[str]) -> tuple[str, ...]:
 
 
 def main_of(names: Sequence[str]) -> str:
-    """Return the pretraining to show or export by default: ``cocon`` if it is listed, else the last one."""
-    return "cocon" if "cocon" in names or not names else names[-1]
+    """Return the pretraining to show, save and export: ``cocon`` if it is listed, else the table's last one.
+
+    Plugins follow ours, by name. The order of ``names`` has no effect, since a summary does not keep it.
+    """
+    if "cocon" in names or not names:
+        return "cocon"
+    ours = [name for name, method in PRETRAININGS.items() if method.part is None]
+    others = [name for name in names if name not in ours]
+    return max(others) if others else max(names, key=ours.index)
 
 
 def start_of(preset: str) -> str:

@@ -3,6 +3,8 @@
 import pytest
 
 from cocon.config.schema import Evaluation, FinetuneDpc, FirstStage, Pretraining
+from cocon.evaluation.accuracy_table import ordered
+from cocon.registry.pretrainings import main_of
 from tests.config.written import VALID, load, problem
 
 OTHER = "datasets: {other: {kind: demo, recipe: my, shards: 1}}"
@@ -112,6 +114,16 @@ def test_what_has_no_stage_1_has_the_epochs_of_both() -> None:
 )
 def test_what_is_pretrained_and_exported_by_name(listed: str, chosen: str) -> None:
     assert Evaluation(pretrainings=listed).chosen == chosen
+
+
+@pytest.mark.parametrize(
+    ("listed", "main"),
+    [("random, cmc_sync, cpc", "cmc_sync"), ("cmc_sync, cmc", "cmc_sync"), ("stage1, random", "stage1")],
+)
+def test_the_saved_model_has_the_pretraining_of_the_main_result(listed: str, main: str) -> None:
+    evaluation = Evaluation(pretrainings=listed)
+    assert evaluation.delivered == main
+    assert main_of(ordered("pretraining", evaluation.pretrainings)) == main
 
 
 def test_own_protocol_is_like_another_but_for_what_it_says() -> None:

@@ -179,14 +179,13 @@ class Evaluation(BuiltIn):
 
     @property
     def chosen(self) -> str:
-        """The pretraining of pretrain_<name> and export_<name>: cocon if it is listed, else the last."""
+        """The pretraining of pretrain_<name> and export_<name>: the main one of the listed methods."""
         return main_of([name for name in self.pretrainings if name in PRESETS])
 
     @property
     def delivered(self) -> str:
         """The pretraining in the saved model. It is like :attr:`chosen`, but always an evaluated one."""
-        presets = [name for name in self.pretrainings if name in PRESETS]
-        return main_of(presets or sorted(without_checkpoints(self.pretrainings)))  # stage1 rather than random
+        return main_of(without_checkpoints(self.pretrainings))
 
     def weights_of(self, views: Collection[str]) -> dict[str, float]:
         """Return the weights in the late fusion of those of ``views`` that are pictures."""
