@@ -74,8 +74,9 @@ class OwnFolders:
                 trainings[job.dataset].append((drift, node))
         for _, drifts in sorted(trainings.items()):
             drift = max((drift for drift, _ in drifts), key=lambda drift: drift.share)
-            kept_rules = [node.rule.name for _, node in drifts if not dag.needrun(node)]
-            if line := drift.decision(min(kept_rules, default="")):
+            all_stay = not any(dag.needrun(node) for _, node in drifts)
+            first_rule = min(node.rule.name for _, node in drifts)
+            if line := drift.decision(first_rule if all_stay else ""):
                 logger.info(line, extra={"decision": True})
 
     def _update_tables(self, is_real_run: bool) -> None:

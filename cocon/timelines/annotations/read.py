@@ -15,6 +15,7 @@ from pathlib import Path
 
 from cocon.config.schema import Columns
 from cocon.datasets.columns import check_found, known_names, usual_column
+from cocon.datasets.labels.sets import labels_in
 from cocon.errors import DatasetError
 from cocon.files.written import is_unchanged_wherever_written
 from cocon.signals.recordings import signal_at
@@ -363,9 +364,8 @@ def _log_outcome(source: Path, parsed: _ParsedFiles, merged: _Merged) -> None:
 
 def _summary_lines(source: Path, parsed: _ParsedFiles, annotations: Sequence[Annotation]) -> list[str]:
     """Return the totals of the events, and a line for each set of files that were read in the same way."""
-    labelled = [event for event in annotations if event.label not in ("", NONE)]
-    events = {(event.video, event.start, event.end, event.label) for event in labelled}
-    classes = {event.label for event in labelled}
+    events = {(row.video, row.start, row.end, label) for row in annotations for label in labels_in(row.label)}
+    classes = {label for *_, label in events}
     recordings = {event.video for event in annotations if event.label}
     totals = (
         f"{source.name}: {counted(len(events), 'event')} of "

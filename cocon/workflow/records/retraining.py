@@ -70,7 +70,7 @@ class Drift(NamedTuple):
         return 1.0 if self.leaked else self.changed / max(self.learned, 1)
 
     def decision(self, kept_rule: str) -> str:
-        """Say what follows for the encoders. ``kept_rule`` is the first that stays, or "" if none does."""
+        """Say what follows for the encoders. ``kept_rule`` is their first rule, or "" if any runs again."""
         if self.leaked:
             names = listed(self.leaked, 3)
             return f"The encoders are pretrained again: they have seen {names}, now held out."

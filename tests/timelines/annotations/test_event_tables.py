@@ -203,3 +203,9 @@ def test_a_wrong_option_is_named(option, message, capfd):
         == 2
     )
     assert message in capfd.readouterr().err
+
+
+def test_a_cell_with_two_labels_counts_as_two_events(read, caplog):
+    with caplog.at_level(logging.INFO):
+        read("events.csv", "video,start,end,label\na.mp4,1,2,groom\na.mp4,3,4,groom;rear\n")
+    assert caplog.messages[0].startswith("events.csv: 3 events of 2 behaviours in 1 recording")
