@@ -6,6 +6,7 @@ step; if a signal stopped the run and its state is saved, the job is requeued.
 
 import argparse
 import os
+import shutil
 import signal
 
 from cocon.errors import ConfigError
@@ -53,7 +54,9 @@ def run(args: argparse.Namespace) -> None:
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     threads = max(1, args.threads // args.processes)
     os.environ.update(dict.fromkeys(_THREAD_VARIABLES, str(threads)), LOCAL_WORLD_SIZE=str(args.processes))
-    if (job := os.environ.get("SLURM_JOB_ID")) is not None:
+    job = os.environ.get("SLURM_JOB_ID")
+    # A container has the job's variables, but no srun. On one node, it needs none.
+    if job is not None and (args.nodes > 1 or shutil.which("srun")):
         gpus = args.gpus // args.nodes
         step = slurm.step(job, args.nodes, args.processes, threads, gpus, args.command_line)
         raise SystemExit(slurm.run_step(job, step))

@@ -46,6 +46,16 @@ def test_a_process_each_has_a_gpu(tmp_path: Path) -> None:
     assert cocon("launch", *command, **variables).stdout.split() == ["0,1"] * 2
 
 
+@pytest.mark.parametrize("processes", [1, 2])
+def test_a_container_in_a_slurm_job_trains_without_srun(processes: int, tmp_path: Path) -> None:
+    container = {"SLURM_JOB_ID": "7", "PATH": str(tmp_path), "TMPDIR": str(tmp_path)}
+    devices = ",".join(map(str, range(processes)))
+    counts = ["--processes", str(processes), "--gpus", str(processes)]
+    show = ["/bin/sh", "-c", "echo $CUDA_VISIBLE_DEVICES"]
+    done = cocon("launch", *counts, "--", *show, **container, CUDA_VISIBLE_DEVICES=devices)
+    assert done.stdout.split() == [devices] * processes, done.stderr
+
+
 def test_a_slurm_job_without_gpus_sees_none() -> None:
     show = ["sh", "-c", 'echo "[$CUDA_VISIBLE_DEVICES]"']
     assert cocon("lease", "--gpus", "0", "--", *show, SLURM_JOB_ID="7").stdout == "[]\n"
