@@ -228,12 +228,21 @@ def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
     return document
 
 
+#: The keys of each view's extraction that records lack while they have their default.
+_NAMED_WHILE_ON = {
+    "flow": ("reference_fps",),
+    "mask": ("selfie.movenet.follow", "motion.preset"),
+    "pose": ("movenet.follow", "smoothing"),
+}
+
+
 def differences(
     then: Mapping[str, Any], now: Mapping[str, Any], usual: Mapping[str, Any], *, complete: bool = False
 ) -> dict[str, tuple[Any, Any]]:
     """Return the old and the new value of each key of ``now`` that had another value ``then``.
 
     Keys of ``then`` alone do not count: what reads them was chosen by another key, which differs as well.
+    The exceptions are the keys that are recorded only while they are turned on.
 
     Args:
         then: what a result was made with; a key of a recipe that it lacks had its default.
@@ -243,7 +252,7 @@ def differences(
     """
     recorded = flat(then)
     changed = {}
-    for key, value in flat(now).items():
+    for key, value in _with_turned_off(flat(now), recorded, usual).items():
         if key not in recorded and key.partition(".")[0] not in Recipe.model_fields and not complete:
             continue
         general_key = re.sub(r"\.views\.\w+", "", key)  # applies to a view without its own network key
@@ -254,3 +263,20 @@ def differences(
         if before != value and not (unset and value == usual.get(key)):
             changed[key] = (before, value)
     return changed
+
+
+def _with_turned_off(now: Document, then: Mapping[str, Any], usual: Mapping[str, Any]) -> Document:
+    """Add the defaults that records leave out, where ``then`` has the key. All keys are dotted."""
+    turned_off: Document = {}
+    for key in then:
+        section, _, name = key.rpartition(".")
+        if name == "steps" and f"{section}.epochs" in now:
+            turned_off[key] = None
+    for view, names in _NAMED_WHILE_ON.items():
+        backend = now.get(f"extraction.{view}.backend")
+        for name in names:
+            key = f"extraction.{view}.{name}"
+            is_read = name.startswith(f"{backend}.") if "." in name else backend is not None
+            if is_read and key in then and key in usual:
+                turned_off[key] = usual[key]
+    return turned_off | now

@@ -13,7 +13,7 @@ import pytest
 from pydantic import BaseModel
 from safetensors.numpy import save_file
 
-from cocon.config.keys_read import RUNNING
+from cocon.config.keys_read import RUNNING, defaults_of, differences
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema import Jobs as JobSettings
 from cocon.workflow.project import Project
@@ -358,6 +358,17 @@ def test_each_key_by_itself_changes_a_result(project: Finished, monkeypatch: pyt
     assert [path for path in ACTIVE if depends(with_keys(DOCUMENT, {path: KEYS[path]})) == usual] == []
 
 
+def test_each_way_back_to_a_default_is_noticed(project: Finished, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(project.folder)
+    now, usual = depends(DOCUMENT), defaults_of()
+
+    def is_noticed(path: str) -> bool:
+        then = depends(with_keys(DOCUMENT, {path: KEYS[path]}))
+        return any(differences(*pair, usual) for pair in zip(then, now, strict=True))
+
+    assert [path for path in ACTIVE if not is_noticed(path)] == []
+
+
 @pytest.mark.parametrize(
     ("path", "beside"),
     [
@@ -374,6 +385,29 @@ def test_keys_that_count_beside_another(
     recipes = with_keys({}, beside), with_keys({}, beside | {path: RECIPE_KEYS[path]})
     without, given = (depends(with_keys(DOCUMENT, {"recipes.r": recipe})) for recipe in recipes)
     assert given != without
+
+
+@pytest.mark.parametrize(
+    ("view", "backend", "key", "value"),
+    [
+        ("flow", "dis", "reference_fps", 30),
+        ("mask", "selfie", "selfie.movenet.follow", True),
+        ("mask", "motion", "motion.preset", "fast"),
+        ("pose", "movenet", "movenet.follow", True),
+        ("pose", "movenet", "smoothing", "one_euro"),
+    ],
+)
+def test_turning_an_option_off_is_a_change(view: str, backend: str, key: str, value: Any) -> None:
+    def recorded(keys: dict[str, Any]) -> dict[str, Any]:
+        recipe = Recipe.model_validate(with_keys({}, {f"extraction.{view}.backend": backend, **keys}))
+        return {"extraction": recipe.extraction.in_use([view])}
+
+    path = f"extraction.{view}.{key}"
+    on, off = recorded({path: value}), recorded({})
+    usual = defaults_of()
+    assert differences(on, off, usual) == {path: (value, usual[path])}
+    assert differences(on, on, usual) == differences(off, off, usual) == {}
+    assert differences(on, {"extraction": {}}, usual) == {}, "a job that no longer reads the view"
 
 
 def depends(document: dict[str, Any], presets: Iterable[str] = ("cocon",)) -> list[Any]:
