@@ -68,8 +68,8 @@ PLACEHOLDERS = {
     "table FILE": "table labels.csv",
 }
 PLACEHOLDER = re.compile(rf"\b({'|'.join(PLACEHOLDERS)})\b")
-#: a dry run of these would need a bucket, Apptainer, conda, finished results, or real classes or lists
-NOT_PLANNED = re.compile(r"shard_storage|apptainer|conda|--report|miniature|--table \S+ --table")
+#: a dry run of these would need a bucket, Apptainer, conda, a plugin, finished results, or real lists
+NOT_PLANNED = re.compile(r"shard_storage|apptainer|conda|--report|resnet|miniature|--table \S+ --table")
 #: options that do not change a plan
 NO_MATTER = re.compile(r" (-n|-p|--cores \w+)(?= |$)")
 TARGET = re.compile(r" ((?:eval|model|get|extract|pretrain|export|score|ablation|reproduce)_\w+)(?= |$)")
