@@ -48,6 +48,8 @@ def test_a_damaged_result_of_timelines_is_deleted_and_made_again(
     tmp_path: Path, result: str, read: Callable[[Path], object]
 ) -> None:
     project = project_of("0.10.0", tmp_path)
+    dataset = result.partition("/")[0]
+    project.run(f"{dataset}/")  # the upgrade sets time aside for the test, and pretrains without it
     file = project.folder / "results" / result
     os.truncate(file, file.stat().st_size // 2)
     with pytest.raises(DatasetError) as error:
@@ -59,6 +61,5 @@ def test_a_damaged_result_of_timelines_is_deleted_and_made_again(
         assert deletion == "delete it"
         file.unlink()
     assert "`cocon run`" in rerun
-    dataset = result.partition("/")[0]
     assert "Pretraining" not in project.run(f"{dataset}/")
     assert read(file)

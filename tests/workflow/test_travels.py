@@ -188,6 +188,7 @@ class Travels(RuleBasedStateMachine):
             chance.shuffle(queue)
         arrived = queue[: chance.randint(len(queue) // 2, len(queue))]
         for name in arrived:
+            (home.folder / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(away.folder / name, home.folder / name)
         os.truncate(home.folder / arrived[-1], (home.folder / arrived[-1]).stat().st_size // 2)
 
