@@ -305,6 +305,18 @@ def test_a_journey_without_jobs(tmp_path: Path) -> None:
     travels.teardown()
 
 
+def test_stored_frames_stand_in_although_the_ledger_is_cut_short(tmp_path: Path) -> None:
+    """UCF101 is only pretrained on, so it has no manifest that could tell its videos."""
+    project = Travelling(tmp_path, "hmdb51")
+    project.start()
+    project.run("results/ucf101/pretraining.csv", "results/ucf101/shards/rgb/00000.h5")
+    shutil.rmtree(tmp_path / "videos/ucf101")
+    os.truncate(tmp_path / "results/ucf101/known_files.json", 100)
+    said = project.run(project.target, "--dry-run")
+    assert "dataset 'ucf101': stored frames stand in for 8 missing videos" in said
+    assert jobs_in(said)["extract"] == 1  # of HMDB51
+
+
 @pytest.mark.thorough
 def test_a_purged_video_keeps_its_frames_and_gets_new_ones_when_it_is_back(tmp_path: Path) -> None:
     project = Travelling(tmp_path, "hmdb51")

@@ -35,9 +35,12 @@ def have_lost_their_times(folder: Path) -> bool:
 
 def notes_from_results(folder: Path) -> VideoNotes:
     """Return notes without hashes, from the manifest and the shards among a data set's results."""
+    table = folder / "manifest.csv"
+    if not table.exists():  # the data set is only pretrained on
+        table = min(folder.glob("pretraining*.csv"), default=table)
     notes: dict[str, FileState] = {}
     with suppress(CoConError, OSError):
-        states = {f":{video.id}": video.source for video in read_manifest(folder / "manifest.csv")}
+        states = {f":{video.id}": video.source for video in read_manifest(table)}
         notes |= {key: state for key, state in states.items() if state.known}
         # The manifest lacks the files of further cameras.
         for shards in folder.glob(f"shards/*{SECOND_VIDEO}"):
