@@ -14,6 +14,7 @@ from cocon.datasets.columns import (
     PROJECT,
     REMARKS,
     Row,
+    column_of_persons,
     is_total,
     known_names,
     named,
@@ -220,6 +221,8 @@ def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, our
     free = [column for column in table.columns if column not in (video, *labels)]
     observer = named(free, [columns.observer]).get(columns.observer) or observer_column(free)
     subject = next((column for column in named(free, _SUBJECT).values() if column != observer), "")
+    if labels and not subject:  # without a column of labels, "patient" may hold the patient's behaviours
+        subject = column_of_persons(column for column in free if column != observer)
     of_the_page = ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
     table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, *of_the_page])
     return Layout(video, labels, times, observer, subject, roles, ours)

@@ -66,10 +66,11 @@ def test_copies_of_a_recording_are_one_group() -> None:
     assert groups_in(found) == {"a": "a", "b": "b", "c": "a"}
 
 
-def test_the_only_subject_of_each_recording_is_its_group() -> None:
+@pytest.mark.parametrize("column", [",subject", ",participant_id", ",Patient", ",animal name"])
+def test_the_only_subject_of_each_recording_is_its_group(column: str) -> None:
     rows = ["a.mp4,2,4,x,anna", "b.mp4,2,4,x,bob", "c.mp4,2,4,x,anna"]
-    assert groups_in(listed(*rows, columns=",subject")) == {"a": "anna", "b": "bob", "c": "anna"}
-    assert groups_in(listed(*rows, "c.mp4,6,8,x,bob", columns=",subject")) == {name: name for name in "abc"}
+    assert groups_in(listed(*rows, columns=column)) == {"a": "anna", "b": "bob", "c": "anna"}
+    assert groups_in(listed(*rows, "c.mp4,6,8,x,bob", columns=column)) == {name: name for name in "abc"}
 
 
 def test_a_column_is_train_is_the_split() -> None:
