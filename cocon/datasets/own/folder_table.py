@@ -314,18 +314,14 @@ def _build_table(
     by_content: bool,
     rare_classes: bool,
 ) -> FolderTable:
-    """Build the table from a split by names, which ``by_content`` refines.
+    """Build the table from a split by names, which ``by_content`` replaces.
 
     A class that cannot be tested keeps its label and is learned, if it has several groups or with
     ``rare_classes``.
     """
     by_content = by_content and any(labels) and len(videos) <= MAX_COMPARED
     if by_content:
-        refined = _split_by_content([folder / video for video in videos], labels, groups, split)
-        if refined:
-            groups, split = refined
-        else:
-            by_content = False
+        groups, split = _split_by_content([folder / video for video in videos], labels, groups)
     untested = set(filter(None, labels)) - on_both_sides(labels, split)
     trained = {
         (label, group) for label, group, role in zip(labels, groups, split, strict=True) if role == TRAIN
@@ -359,20 +355,16 @@ def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
 
 
 def _split_by_content(
-    paths: Sequence[Path], labels: Sequence[str], groups: list[str], split: list[str]
-) -> tuple[list[str], list[str]] | None:
-    """Return groups and roles by content, or None if a class that ``split`` tests would go untested."""
+    paths: Sequence[Path], labels: Sequence[str], groups: list[str]
+) -> tuple[list[str], list[str]]:
+    """Return groups and roles by content. A group stays whole even if a class then goes untested."""
     from cocon.datasets.own.recordings import split_by_recordings  # it loads NumPy, OpenCV and PyAV
 
     firsts, tested = split_by_recordings(paths, labels, groups, 1 / TEST_ONE_IN)
     joined = [groups[first] for first in firsts]
-    for roles in (
-        [TEST if video in tested else TRAIN for video in range(len(paths))],
-        deal_splits(joined, labels),
-    ):
-        if on_both_sides(labels, roles) >= on_both_sides(labels, split):
-            return joined, roles
-    return None
+    by_scenes = [TEST if video in tested else TRAIN for video in range(len(paths))]
+    by_names = deal_splits(joined, labels)
+    return joined, max(by_scenes, by_names, key=lambda roles: len(on_both_sides(labels, roles)))
 
 
 def _groups_and_roles(

@@ -29,6 +29,10 @@ _CLIP = re.compile(
     r"[ ._-]+(?:(?:clip|part|seg|segment|scene|cut|take)[ ._-]*\d.*|\d+)$|(?<=\d)[ ._-]?[a-z]$"
 )
 _COPY = re.compile(r"^copy of |(?: ?\(\d+\)|[ _-]+copy(?: \d+)?)+$")
+#: Cameras and editors put these words before a running number, as in IMG_0042.
+_NO_RECORDINGS = frozenset({"clip", "dji", "dsc", "img", "mov", "movie", "mvi", "vid", "video"})
+#: A recording with more than this share of a class's videos would leave too few others for a test.
+_LARGEST_SHARE = 0.9
 
 
 def small_frames(path: Path, span: Span | None = None, count: int = _FRAMES) -> list[np.ndarray]:
@@ -93,7 +97,7 @@ def split_by_recordings(
 def _recording_names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[list[str]]:
     """Yield, for each naming convention, every video's recording name, or "" where it does not apply.
 
-    A name that most videos of a class have, as ``IMG`` of ``IMG_0042``, is not that of a recording.
+    A name does not count in a class where nearly all videos have it, as ``walk`` of ``walk_042``.
     """
     stems = [path.stem.casefold() for path in paths]
     original_stems = [_COPY.sub("", stem) for stem in stems]
@@ -104,8 +108,12 @@ def _recording_names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[l
     originals = [f"{path.parent}/{stem}" for path, stem in zip(paths, original_stems, strict=True)]
     for names in (films, recordings, originals):
         counts = Counter(zip(names, labels, strict=True))
-        common = {name for (name, label), count in counts.items() if 2 * count > class_sizes[label] > 1}
-        yield ["" if name in common else name for name in names]
+        common = {
+            (name, label)
+            for (name, label), count in counts.items()
+            if name in _NO_RECORDINGS or (count > 1 and count > _LARGEST_SHARE * class_sizes[label])
+        }
+        yield ["" if (name, label) in common else name for name, label in zip(names, labels, strict=True)]
 
 
 def _links_by_key(keys: Sequence[str | int]) -> list[tuple[int, int]]:

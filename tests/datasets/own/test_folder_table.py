@@ -8,10 +8,10 @@ from cocon.errors import DatasetError
 from tests.datasets.cases import put, section
 
 
-def table_of(folder: Path, *names: str) -> FolderTable:
+def table_of(folder: Path, *names: str, by_content: bool = False) -> FolderTable:
     for name in names:
         put(folder / name)
-    return table_from_folder(folder)
+    return table_from_folder(folder, by_content=by_content)
 
 
 def rows_of(table: FolderTable) -> list[tuple[str, str, str]]:
@@ -78,6 +78,36 @@ def test_groups_are_never_divided(tmp_path: Path, name: str) -> None:
     expected = {(f"g{group}", "test" if group > 10 else "train") for group in range(5, 13)}
     assert {(row.group, row.split) for row in table.rows} == expected
     assert not table.every_video_alone
+
+
+@pytest.mark.parametrize(("larger", "smaller"), [("rec1", "rec2"), ("anna", "ben")])
+def test_a_recording_that_gives_most_of_a_class_is_not_divided(
+    tmp_path: Path, larger: str, smaller: str
+) -> None:
+    stems = [*(f"{larger}_{n}" for n in range(7)), *(f"{smaller}_{n}" for n in range(3))]
+    names = [f"{label}/{stem}.mp4" for label in ("sit", "walk") for stem in stems]
+    table = table_of(tmp_path, *names, f"rare/{larger}_7.mp4", f"rare/{larger}_8.mp4", by_content=True)
+    tested = {row.video for row in table.rows if row.split == "test" and row.label != "rare"}
+    assert tested == {name for name in names if smaller in name}
+
+
+def test_a_recording_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -> None:
+    pairs = ["a/rec1", "a/rec2", "b/rec2", "b/rec3", "c/rec1", "c/rec3"]
+    table = table_of(tmp_path, *(f"{pair}_{n}.mp4" for pair in pairs for n in range(4)), by_content=True)
+    assert len({(Path(row.video).name[:4], row.split) for row in table.rows}) == 3
+    assert table.labels == ("a", "b", "c")
+    assert len(table.without_test) == 1
+
+
+@pytest.mark.parametrize(("usual", "other", "count"), [("IMG", "VID", 12), ("take", "extra", 19)])
+def test_the_word_before_a_running_number_is_no_recording(
+    tmp_path: Path, usual: str, other: str, count: int
+) -> None:
+    stems = [f"{usual if n < count else other}_{n:04}" for n in range(20)]
+    names = [f"{label}/{stem}.mp4" for label in ("sit", "walk") for stem in stems]
+    table = table_of(tmp_path, *names, by_content=True)
+    assert len({row.group for row in table.rows if usual in row.video}) == 2 * count
+    assert sum(row.split == "test" for row in table.rows) == 10
 
 
 def test_a_person_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -> None:
