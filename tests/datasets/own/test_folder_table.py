@@ -99,14 +99,18 @@ def test_a_recording_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -
     assert len(table.without_test) == 1
 
 
-@pytest.mark.parametrize(("usual", "other", "count"), [("IMG", "VID", 12), ("take", "extra", 19)])
-def test_the_word_before_a_running_number_is_no_recording(
-    tmp_path: Path, usual: str, other: str, count: int
-) -> None:
-    stems = [f"{usual if n < count else other}_{n:04}" for n in range(20)]
-    names = [f"{label}/{stem}.mp4" for label in ("sit", "walk") for stem in stems]
+@pytest.mark.parametrize(
+    ("name", "count"), [("IMG_{n}", 12), ("{label}_{n}", 12), ("{label} ({n})", 12), ("sample_{n}", 19)]
+)
+def test_the_word_before_a_running_number_is_no_recording(tmp_path: Path, name: str, count: int) -> None:
+    stems = [name if n < count else "VID_{n}" for n in range(20)]
+    names = [
+        f"{label}/{stem.format(label=label, n=n)}.mp4"
+        for label in ("sit", "walk")
+        for n, stem in enumerate(stems)
+    ]
     table = table_of(tmp_path, *names, by_content=True)
-    assert len({row.group for row in table.rows if usual in row.video}) == 2 * count
+    assert table.every_video_alone
     assert sum(row.split == "test" for row in table.rows) == 10
 
 
