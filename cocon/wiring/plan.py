@@ -100,7 +100,7 @@ class Plan:
             check(self._project, *wildcards)
 
     def _pretrainings_of(self, nodes: Iterable[Any]) -> dict[str, set[str]]:
-        """Return, by data set, the pretrainings whose encoders some of Snakemake's jobs make."""
+        """Return, by data set, the pretrainings of some of Snakemake's jobs, and those after a download."""
         pretrainings = defaultdict(set)
         for node in nodes:
             rule = rule_named(self._own_name(node.rule.name))
@@ -108,6 +108,11 @@ class Plan:
                 pretrainings[node.wildcards.dataset].add(node.wildcards.pretraining)
             elif rule.initialises:
                 pretrainings[node.wildcards.dataset].add(rule.initialises)
+        if self._downloads.are_pending and not self._request.is_partial:
+            for goal in self._request.goals:
+                source = goal.pretrained_on(self._config)
+                if goal.pretrainings and not self._config.datasets[source].encoders:
+                    pretrainings[source].update(goal.pretrainings)
         return pretrainings
 
     def check_prerequisites(self) -> None:

@@ -10,10 +10,17 @@ from safetensors.torch import load_file
 
 from tests import tiny
 from tests.plugins.conftest import MORE_PARTS
-from tests.workflow.conftest import Workflow, with_keys
+from tests.workflow.conftest import REPOSITORY, Workflow, with_keys
 
 pytestmark = pytest.mark.e2e
 
+FAULTY_TERM = """
+from cocon import plugins
+@plugins.term("t", between="views")
+def term(a, b):
+    return a - b
+plugins.pretraining("p", terms=["t"])
+"""
 EVALUATION = {"pretrainings": ["correlated"], "protocols": ["knn"]}
 DOCUMENT = {
     "plugins": ["more_parts.py"],
@@ -60,6 +67,15 @@ def test_an_edit_is_noticed_and_repeats_nothing_unasked(project: Workflow) -> No
     assert "Nothing to be done" in said
     assert "the term 'of_views' of more_parts.py changed" in said
     assert "`--forcerun pretrain_stage2` reruns them" in said
+
+
+def test_a_faulty_term_is_refused_before_a_download(tmp_path: Path) -> None:
+    (tmp_path / "mine.py").write_text(FAULTY_TERM)
+    ablation = {"dataset": "hmdb51", "pretrainings": ["p"]}
+    (tmp_path / "mine.yaml").write_text(json.dumps({"plugins": ["mine.py"], "ablations": {"mine": ablation}}))
+    files = str(REPOSITORY / "config/miniature.yaml"), "mine.yaml"
+    said = Workflow(tmp_path).fail("--dry-run", "ablation_mine", "--configfile", *files)
+    assert "must return a scalar" in said
 
 
 def test_a_sweep_shares_what_a_setting_does_not_change(project: Workflow) -> None:
