@@ -68,6 +68,8 @@ def values_of_lost_files(config: Config, records: Records, job: Job) -> Document
     keys = recorded.keys() & today.keys() & defaults_of(config.recipe_of(job.dataset)).keys()
     for dataset in (job.dataset, config.datasets[job.dataset].based_on or job.dataset):
         keys -= config.users_values(config.datasets[dataset].recipe).keys()
+    if config.datasets[job.dataset].model_views:  # they decide what the crops can follow
+        keys.discard("clip.framing")
     # The schedules of two fine-tunings were wrong, and are corrected by their defaults.
     keys = {key for key in keys if not key.endswith(".milestones")}
     return {key: recorded[key] for key in sorted(keys) if recorded[key] != today[key]}

@@ -271,6 +271,14 @@ def test_the_first_run_stops_if_it_lacks_the_file_that_no_run_has_noted(
     assert "would stop" not in said
 
 
+def test_the_framing_that_follows_from_the_model_views_shows_no_lost_file(
+    project: Callable[[str], Project],
+) -> None:
+    said = project("0.19.0").run("clips/", "--dry-run", "--model-views", "rgb")
+    assert "framing persons → whole" in said
+    assert "would stop" not in said
+
+
 def test_new_defaults_are_stored_by_a_run_and_not_by_a_dry_run(project: Callable[[str], Project]) -> None:
     finished = project("0.16.0")
     defaults = finished.folder / "results/clips/defaults.yaml"
