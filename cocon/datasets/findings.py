@@ -92,9 +92,10 @@ def check_videos(
     ]
     if not (settings.observed and is_untrimmed(settings)):  # their ranges are not used as clips
         findings += _divided_recordings(duplicates)
-    if settings.kind == "folder" and settings.form == CLIPS:
+    if settings.kind == "folder":
         findings += _divided_groups(settings, [video for video in videos if video.label])
-        if (settings.folds or settings.auto_split) and not why_no_accuracy(settings, videos):
+        is_dealt = settings.form == CLIPS and (settings.folds or settings.auto_split)
+        if is_dealt and not why_no_accuracy(settings, videos):
             findings += _classes_without_test(settings, videos)
     for finding in findings:
         log.warning(f"dataset '{name}': {finding.sentence}")

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from cocon.config.schema import FolderDataset
+from cocon.datasets.findings import check_videos
 from cocon.datasets.known.comparison import Comparison
 from cocon.datasets.known.ledger import Ledger, write_ledger
 from cocon.timelines.annotations import NONE
@@ -101,6 +102,14 @@ def test_groups_that_are_named_later_are_tested_whole(groups: tuple[str, ...], h
     found = run([f"{row},{group}" for group in groups for row in marks(group)], ",group")
     assert measured_on(found) in map(set, groups)
     assert not measured_on(found) & found.pretrained_on("1")
+
+
+def test_a_group_that_the_test_rows_divide_is_named(caplog: pytest.LogCaptureFixture) -> None:
+    film("abc")
+    cells = {"a": "train,anna", "b": "test,anna", "c": "train,bob"}
+    found = run([f"{row},{cells[row[0]]}" for row in marks("abc")], ",split,group")
+    check_videos("rec", settings_with(table="t.csv"), found.videos, 0.0)
+    assert "1 group is in train and test, 'anna'" in caplog.text
 
 
 def test_a_new_recording_that_is_set_aside_is_not_announced_for_the_training() -> None:
