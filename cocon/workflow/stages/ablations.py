@@ -183,7 +183,7 @@ def _settings(config: Config, ablation: str) -> Document:
         "datasets": {name: as_kept(config, name, changed_keys(config.datasets[name])) for name in datasets},
         "recipes": {
             config.datasets[name].recipe: config.recipe_of(name).model_dump(mode="json", by_alias=True)
-            for name in datasets
+            for name in reversed(datasets)  # under a shared name, the recipe of the tested data set counts
         },
     }
 

@@ -4,11 +4,12 @@ from typing import Any
 
 import pytest
 
+from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.text.brace_paths import expanded
 from cocon.workflow.project import Project
 from cocon.workflow.stages import ablations
-from tests.workflow.conftest import DEMO, MINE, Workflow, document_with, jobs_in, with_keys
+from tests.workflow.conftest import DEMO, MINE, REPOSITORY, Workflow, document_with, jobs_in, with_keys
 
 FEW = {"dataset": "demo", "seeds": 2, "pretrainings": ["random", "cmc", "cpc"], "protocols": ["linear"]}
 DOCUMENT = document_with(
@@ -124,3 +125,10 @@ def test_of_trainings_that_are_there_only_the_figure_is_made(project: Workflow) 
     given = shown.split("cocon curves --logs ")[1].split(" --output ")[0]
     assert "results/demo/seed1/pretrain/{cmc,cpc}/log.jsonl" in given
     assert set(expanded(given.replace("'", "").split())) == logs({}, ["1"])
+
+
+def test_the_stored_recipe_is_that_of_the_tested_data_set() -> None:
+    config = load_config(REPOSITORY / "config.yaml", REPOSITORY / "config/miniature.yaml")
+    stored = ablations._settings(config, "hmdb51_improved")["recipes"]["improved"]
+    tested, source = map(config.recipe_of, ("hmdb51_improved", "ucf101_improved"))
+    assert stored["clip"]["stride"] == tested.clip.stride != source.clip.stride
