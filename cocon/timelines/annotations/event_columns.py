@@ -49,7 +49,7 @@ _TIMELINE_COLUMNS = {"video", "start", "end", "label", "score", "reason"}
 #: Stands for the column of frames in a table that has none.
 _LINE = "the line"
 _ARENA = ("arena", "well", "cage", "tank", "chamber", "roi")
-_SUBJECT = ("subject", "animal", "individual", "participant", "subject id", "animal id", *_ARENA)
+_SUBJECT = ("subject", "animal", "individual", "participant", "subject id", "animal id")
 _UNIT = re.compile(
     r"\W*(in )?(m?s|m?secs?|(milli)?seconds?|min(ute)?s?|frames?|(hh?:)?mm?:ss[.\w]*)\W*", re.I
 )
@@ -126,7 +126,7 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
                 return None
             if not _has_times(sheet, context, video, labels[0], times) or not times:
                 raise NoTimesError(f"{sheet.place} has no times", "add the columns start and end")
-    layout = _layout(table, video, times, columns, ours)
+    layout = _layout(table, video, times, columns, ours, has_layout=bool(context.names.ids))
     with _errors_as_refusals(context.in_folder and not layout.labels):
         rows = rows_of(table, literal=context.literal or ours)
     # Tables that were pasted together may repeat their header.
@@ -211,7 +211,9 @@ def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: Ra
     return False
 
 
-def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, ours: bool) -> Layout:
+def _layout(
+    table: Table, video: str, times: RangeColumns, columns: Columns, ours: bool, *, has_layout: bool
+) -> Layout:
     labels = _labels(table, columns, events=True)
     if not any(map(split_number, table.columns)) and not named(labels, COLUMNS["split"]):
         if labels and not any(map(role_of, labels)):  # a class may be called "train"
@@ -220,9 +222,12 @@ def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, our
     roles = [column for column in table.columns if column in ("split", "group") or split_number(column)]
     free = [column for column in table.columns if column not in (video, *labels)]
     observer = named(free, [columns.observer]).get(columns.observer) or observer_column(free)
-    subject = next((column for column in named(free, _SUBJECT).values() if column != observer), "")
-    if labels and not subject:  # without a column of labels, "patient" may hold the patient's behaviours
-        subject = column_of_persons(column for column in free if column != observer)
+    others = [column for column in free if column != observer]
+    # Without a column of labels, "patient" may hold the patient's behaviours.
+    person = column_of_persons(others) if labels else ""
+    # A layout needs the arena to find an event's region. Without one, the individual is the better group.
+    names = (*_SUBJECT, *_ARENA, person) if has_layout else (*_SUBJECT, person, *_ARENA)
+    subject = next(iter(named(others, names).values()), "")
     of_the_page = ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
     table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, *of_the_page])
     return Layout(video, labels, times, observer, subject, roles, ours)

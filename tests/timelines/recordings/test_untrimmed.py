@@ -73,6 +73,11 @@ def test_the_only_subject_of_each_recording_is_its_group(column: str) -> None:
     assert groups_in(listed(*rows, "c.mp4,6,8,x,bob", columns=column)) == {name: name for name in "abc"}
 
 
+def test_the_individual_is_the_group_rather_than_its_cage() -> None:
+    rows = ["a.mp4,2,4,x,1,anna", "b.mp4,2,4,x,1,bob", "c.mp4,2,4,x,2,anna"]
+    assert groups_in(listed(*rows, columns=",cage,animal_name")) == {"a": "anna", "b": "bob", "c": "anna"}
+
+
 def test_a_column_is_train_is_the_split() -> None:
     found = listed("a.mp4,2,4,x,1", "b.mp4,2,4,x,0", columns=",is_train")
     assert {(event.recording, event.split) for event in found.events} == {("a", "train"), ("b", "test")}
