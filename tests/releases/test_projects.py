@@ -17,6 +17,7 @@ from cocon.migrations.defaults import corrected_up_to
 from cocon.shards import Shard
 from cocon.versions import __version__
 from tests import warm
+from tests.inference.project import write_video
 from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
 from tests.workflow.conftest import Workflow, jobs_in
 
@@ -277,6 +278,17 @@ def test_the_framing_that_follows_from_the_model_views_shows_no_lost_file(
     said = project("0.19.0").run("clips/", "--dry-run", "--model-views", "rgb")
     assert "framing persons → whole" in said
     assert "would stop" not in said
+
+
+@pytest.mark.thorough
+def test_the_first_split_keeps_its_encoders_beside_a_second_one(project: Callable[[str], Project]) -> None:
+    finished = project("0.19.0")
+    table = finished.folder / "clips.csv"
+    _, *rows = table.read_text().splitlines()
+    second = [f"{row},{'test' if '/1.' in row else 'train'}" for row in rows]
+    table.write_text("\n".join(["video,label,split_1,group,split_2", *second]))
+    write_video(finished.folder / "clips/wave/new.mp4", [1] * 10, 99)
+    assert finished.plan("clips/")["pretrain_stage2"] == 1
 
 
 def test_new_defaults_are_stored_by_a_run_and_not_by_a_dry_run(project: Callable[[str], Project]) -> None:

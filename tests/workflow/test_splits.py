@@ -150,6 +150,14 @@ def test_one_split_more(each: Workflow) -> None:
     assert after(each, rows, f"{COLUMNS},split_3") == ONE_SPLIT
 
 
+def test_a_second_split_evaluates_the_first_again_but_keeps_its_encoders(tmp_path: Path) -> None:
+    project = prepared(tmp_path)
+    write_table(tmp_path, [row.rpartition(",")[0] for row in ROWS], "label,group,split")
+    project.finish(TARGET)
+    for rows in (ROWS, changed(0, label="b")):
+        assert after(project, rows).items() >= (TRAINED | BOTH_JUDGED).items()
+
+
 def test_folds(tmp_path: Path) -> None:
     plan = after(prepared(tmp_path, folds="leave_one_group_out"), VIDEOS, "label,group")
     assert (plan["pretrain_stage2"], plan["finetune"], plan["features"]) == (16, 32, 2 + 32)

@@ -164,8 +164,13 @@ class RetrainingThreshold:
         return self.folder / _FOLDER / f"{fingerprint([key, value])}.json"
 
 
+def has_pretraining_table(folder: Path) -> bool:
+    """Return whether a data set's results have a table of training clips. Its name depends on the splits."""
+    return any(folder.glob("pretraining*.csv"))
+
+
 def forget_pretrained_clips(folder: Path) -> None:
     """Let every change of the training clips count, if a data set's results have no table of them."""
-    if not any(folder.glob("pretraining*.csv")):
+    if not has_pretraining_table(folder):
         for lists in folder.glob(f"*{_FOLDER}"):  # it may be hidden
             shutil.rmtree(lists, ignore_errors=True)

@@ -90,7 +90,14 @@ def get(project: Project, dataset: str) -> Job:
 def index(project: Project, dataset: str, suffix: str = "") -> Job:
     """Return the job that writes the table of a data set's videos, or of one split's."""
     split = split_of_suffix(suffix)
-    return _table(project, project.paths.manifest(dataset, suffix), dataset, split, labels=split != ANY)
+    path = project.paths.manifest(dataset, suffix)
+    job = _table(project, path, dataset, split, labels=split != ANY)
+    if not suffix or os.path.exists(path):
+        return job
+    # A single split is evaluated from the table of all videos. Once there is a second one, its results
+    # would follow no table, and so no later change, unless its own table is made.
+    unknown = {"videos": {"rows": "unknown"}}
+    return replace(job, file=project.paths.manifest(dataset), read_provenance=lambda: unknown)
 
 
 def index_for_pretraining(project: Project, dataset: str, suffix: str = "") -> Job:

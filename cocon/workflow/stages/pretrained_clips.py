@@ -1,6 +1,5 @@
 """The clips of a pretraining by their content, which are compared with its retraining threshold."""
 
-import os
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache, partial
 from pathlib import Path
@@ -18,7 +17,7 @@ from cocon.files import fingerprint
 from cocon.signals.clock import SignalFile
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
-from cocon.workflow.records.retraining import Clips, RetrainingThreshold
+from cocon.workflow.records.retraining import Clips, RetrainingThreshold, has_pretraining_table
 from cocon.workflow.stages.time_step import time_step
 
 #: The entries of a training's record that identify files. The last two end with the name of a view.
@@ -46,12 +45,13 @@ def threshold_of(project: Project, dataset: str, split: str, depends: Document) 
         return None
     of_files = (_VIDEOS, _SIGNALS, _SECOND_VIDEOS, _PICTURES)
     are_recordings = is_untrimmed(project.config.datasets[dataset])
+    folder = project.config.results / project.config.original_of(dataset)
     return RetrainingThreshold(
-        project.config.results / project.config.original_of(dataset),
+        folder,
         {key: value for key, value in depends.items() if key.startswith(of_files)},
         today=partial(_clips_of_today, project, dataset, split),
         recover=partial(_recovered, project, dataset, split),
-        is_waived=not os.path.exists(_table(project, dataset, split)),
+        is_waived=not has_pretraining_table(folder),
         is_inherited=_is_inherited(project, dataset),
         noun="excerpt" if are_recordings else "clip",
     )
