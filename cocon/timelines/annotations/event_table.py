@@ -10,7 +10,8 @@ from operator import attrgetter
 
 from cocon.datasets.columns import ACCEPTED_AT, CARRIED, Row, is_edited, known_names, named, to_type
 from cocon.datasets.time_columns import FRAMES, in_seconds, is_time, times_of_frames, value_of
-from cocon.errors import DatasetError
+from cocon.datasets.typed_ranges import parse_range
+from cocon.errors import ConfigError, DatasetError
 from cocon.text.tables import Sheet, Table
 from cocon.timelines.annotations.annotation import (
     NONE,
@@ -28,8 +29,6 @@ from cocon.timelines.annotations.wall_clock import convert_clock_times
 TABLE = "a table of events"
 #: In the column of ends, this word stands for the end of the recording.
 END = "end"
-#: Matches what follows the name of a video of which only a range was predicted.
-_RANGE = re.compile(r"@f?[\d.]+-(f?[\d.]+|end)$")
 _SWITCH = re.compile(r"(state )?(stop|end|off|offset)", re.IGNORECASE)
 #: In a table with a row per frame, these cells mean no behaviour.
 _NOTHING = ("", "-", "none", "background")
@@ -128,9 +127,19 @@ def _by_recording(
         )
     recordings: dict[str, list[Row]] = {}
     for where, row in rows:
-        name = _RANGE.sub("", row[layout.video]) if layout.ours else row[layout.video]
+        name = _without_range(row[layout.video]) if layout.ours else row[layout.video]
         recordings.setdefault(names.match(name, where) or name, []).append((where, row))
     return layout, recordings
+
+
+def _without_range(name: str) -> str:
+    """Return the name of a video without the range that was predicted, in seconds or as ``@f30-f90``."""
+    video, _, times = name.rpartition("@")
+    try:
+        parse_range(times.replace("f", ""), video)
+    except ConfigError:
+        return name
+    return video or name
 
 
 def _are_videos(rows: Sequence[Row], column: str, context: Context) -> Iterator[bool]:
@@ -253,7 +262,7 @@ def _changes(label: str, rows: Sequence[tuple[str, set[str]]]) -> list[Change]:
 
 def _not_predicted(rows: Sequence[Row], events: Sequence[Annotation]) -> Iterator[Annotation]:
     """Yield, as not watched, the time that a timeline of ours has left out or could not read."""
-    if not any(_RANGE.search(row["video"]) or row["reason"] for _, row in rows):
+    if not any(_without_range(row["video"]) != row["video"] or row["reason"] for _, row in rows):
         return
     covered_until = 0.0
     for start, end in [*sorted(event[1:3] for event in events), (math.inf, math.inf)]:

@@ -134,6 +134,15 @@ def test_a_correction_changes_nothing_else_and_is_not_overwritten(tmp_path, vide
     assert marked(path.parent, videos) == expected
 
 
+@pytest.mark.parametrize("times", ["0:01.5-0:04", "1.5-", "1,5s-4s", "f15-f40"])
+def test_a_range_comes_back_however_it_was_typed(tmp_path, videos, times):
+    results_of(videos / "a.mp4", [Segment(2, 3, "rear", 0.9)], span=(1.5, 4)).save(path := tmp_path / "a.csv")
+    typed = path.read_text().replace(f"{videos / 'a.mp4'}@1.500-4.000", f'"{videos / "a.mp4"}@{times}"')
+    assert times in typed
+    path.write_text(typed)
+    assert min(event.start for event in events_in(path, videos)) == 1.5, "the time before it is unknown"
+
+
 def test_the_command_refuses_before_it_computes(tmp_path, videos, capfd):
     results_of(videos / "a.mp4", EVENTS).save(path := tmp_path / "a.eaf")
     path.write_text(path.read_text().replace("rear", "sit"))
