@@ -150,8 +150,12 @@ def test_one_split_more(each: Workflow) -> None:
     assert after(each, rows, f"{COLUMNS},split_3") == ONE_SPLIT
 
 
-def test_a_second_split_evaluates_the_first_again_but_keeps_its_encoders(tmp_path: Path) -> None:
-    project = prepared(tmp_path)
+@pytest.mark.parametrize("use_unlabelled", [False, True])
+def test_a_second_split_evaluates_the_first_again_but_keeps_its_encoders(
+    tmp_path: Path, use_unlabelled: bool
+) -> None:
+    """With ``use_unlabelled``, the features read no table, so only the split's own shows a change."""
+    project = prepared(tmp_path, use_unlabelled=use_unlabelled)
     write_table(tmp_path, [row.rpartition(",")[0] for row in ROWS], "label,group,split")
     project.finish(TARGET)
     for rows in (ROWS, changed(0, label="b")):
