@@ -30,7 +30,7 @@ _CLIP = re.compile(
 )
 _COPY = re.compile(r"^copy of |(?: ?\(\d+\)|[ _-]+copy(?: \d+)?)+$")
 #: Cameras and editors put these words before a running number, as in IMG_0042.
-_NO_RECORDINGS = ("clip", "dji", "dsc", "img", "mov", "movie", "mvi", "vid", "video")
+_CAMERA_PREFIXES = ("clip", "dji", "dsc", "img", "mov", "movie", "mvi", "vid", "video")
 #: A recording with more than this share of a class's videos would leave too few others for a test.
 _LARGEST_SHARE = 0.9
 
@@ -97,7 +97,7 @@ def split_by_recordings(
 def _recording_names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[list[str]]:
     """Yield, for each naming convention, every video's recording name, or "" where it does not apply.
 
-    A name does not count in a class where nearly all videos have it, and neither does the class's own.
+    A camera's prefix, the class's name, and a name that nearly all of a class has are no recording's.
     """
     stems = [path.stem.casefold() for path in paths]
     original_stems = [_COPY.sub("", stem) for stem in stems]
@@ -108,13 +108,13 @@ def _recording_names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[l
     originals = [f"{path.parent}/{stem}" for path, stem in zip(paths, original_stems, strict=True)]
     for names in (films, recordings, originals):
         counts = Counter(zip(names, labels, strict=True))
-        common = {
+        ignored = {
             (name, label)
             for (name, label), count in counts.items()
-            if Path(name).name in (*_NO_RECORDINGS, label.casefold())
+            if Path(name).name in (*_CAMERA_PREFIXES, label.casefold())
             or (count > 1 and count > _LARGEST_SHARE * class_sizes[label])
         }
-        yield ["" if (name, label) in common else name for name, label in zip(names, labels, strict=True)]
+        yield ["" if (name, label) in ignored else name for name, label in zip(names, labels, strict=True)]
 
 
 def _links_by_key(keys: Sequence[str | int]) -> list[tuple[int, int]]:

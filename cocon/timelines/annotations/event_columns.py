@@ -126,7 +126,7 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
                 return None
             if not _has_times(sheet, context, video, labels[0], times) or not times:
                 raise NoTimesError(f"{sheet.place} has no times", "add the columns start and end")
-    layout = _layout(table, video, times, columns, ours, has_layout=bool(context.names.ids))
+    layout = _layout(table, video, times, columns, ours, prefers_arena=bool(context.names.ids))
     with _errors_as_refusals(context.in_folder and not layout.labels):
         rows = rows_of(table, literal=context.literal or ours)
     # Tables that were pasted together may repeat their header.
@@ -212,7 +212,7 @@ def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: Ra
 
 
 def _layout(
-    table: Table, video: str, times: RangeColumns, columns: Columns, ours: bool, *, has_layout: bool
+    table: Table, video: str, times: RangeColumns, columns: Columns, ours: bool, *, prefers_arena: bool
 ) -> Layout:
     labels = _labels(table, columns, events=True)
     if not any(map(split_number, table.columns)) and not named(labels, COLUMNS["split"]):
@@ -225,8 +225,8 @@ def _layout(
     others = [column for column in free if column != observer]
     # Without a column of labels, "patient" may hold the patient's behaviours.
     person = column_of_persons(others) if labels else ""
-    # A layout needs the arena to find an event's region. Without one, the individual is the better group.
-    names = (*_SUBJECT, *_ARENA, person) if has_layout else (*_SUBJECT, person, *_ARENA)
+    # With a layout.csv, the arena finds an event's region. Otherwise the individual is the better group.
+    names = (*_SUBJECT, *_ARENA, person) if prefers_arena else (*_SUBJECT, person, *_ARENA)
     subject = next(iter(named(others, names).values()), "")
     of_the_page = ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
     table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, *of_the_page])
