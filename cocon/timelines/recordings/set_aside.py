@@ -133,17 +133,17 @@ class _Chooser:
         return self._with_test(ids, set(self._recordings), kept)
 
     def _with_whole_groups(self, ids: set[str], kept: set[str]) -> set[str]:
-        """Choose again if only ranges can be tested since new groups join set-aside recordings to others.
+        """Choose again if only ranges are tested, though groups join recordings and a whole one can be.
 
         That repeats the pretraining, but the user has named the groups to be tested on unseen ones.
         """
-        whole = ids - self.relatives(ids)
+        whole = (ids & self._recordings.keys()) - self.relatives(ids)
         divided = {name for group in self._groups if group & whole and not group <= ids for name in group}
-        tested = self.tested(ids)
-        if not divided or tested <= self._recordings.keys():
+        annotated = filter(self._has_annotation, self._groups)
+        are_named = any(len({self._family_of[name] for name in group}) > 1 for group in annotated)
+        if not (divided or are_named) or self.tested(ids) <= self._recordings.keys():
             return ids
-        others = {name for name in ids if range_of(name)[0] not in divided}
-        chosen = self._with_test(others, set(self._recordings), kept)
+        chosen = self._with_test(whole - divided, set(self._recordings), kept)
         return chosen if self.tested(chosen) & self._recordings.keys() else ids
 
     def _kept_for_pretraining(self, ids: set[str], needed: Iterable[Collection[str]]) -> set[str]:

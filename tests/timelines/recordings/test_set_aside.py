@@ -104,6 +104,32 @@ def test_groups_that_are_named_later_are_tested_whole(groups: tuple[str, ...], h
     assert not measured_on(found) & found.pretrained_on("1")
 
 
+@pytest.mark.parametrize(
+    ("groups", "is_chosen_again"), [(("ab", "c"), True), (("a", "b", "c"), False), (("abc",), False)]
+)
+def test_quarters_give_way_only_to_a_whole_one_of_groups_that_join_recordings(
+    groups: tuple[str, ...], is_chosen_again: bool
+) -> None:
+    film("abc")
+    run()
+    first = run(marks("abc"))
+    rows = [f"{row},{group}" for group in groups for row in marks(group)]
+    found = run(rows, ",group")
+    if is_chosen_again:
+        assert measured_on(found) in map(set, groups)
+        assert measured_on(found) == found.set_aside == set("abc") - found.pretrained_on("1")
+    else:
+        assert found.set_aside == first.set_aside
+    assert run([*rows, f"a.mp4,1,2,x,{groups[0]}"], ",group").set_aside == found.set_aside
+
+
+def test_a_copy_is_no_named_group_and_repeats_no_pretraining() -> None:
+    film("ab")
+    Path("rec/copy.mp4").write_text("a")
+    first = run()
+    assert pretrained(run(marks(["a", "b", "copy"]))) == pretrained(first)
+
+
 def test_a_group_that_the_test_rows_divide_is_named(caplog: pytest.LogCaptureFixture) -> None:
     film("abc")
     cells = {"a": "train,anna", "b": "test,anna", "c": "train,bob"}
