@@ -47,6 +47,21 @@ def test_velocities_beside_keypoints_are_left_out(read, derived: str) -> None:
     assert (signal.names, signal.details.left_out) == (("nose", "tail"), derived.split(","))
 
 
+@pytest.mark.parametrize(
+    ("header", "roles", "names"),
+    [
+        ("nose_x,nose_y,nose_p,gyro_x,gyro_y,gyro_z", {}, "nose"),
+        ("nose_x,nose_y,nose_p,tail_x,tail_y,back_x (g),back_y (g)", {}, "nose tail"),
+        ("nose_x,nose_y,gyro_x,gyro_y", {"nose_x": "keypoint"}, "nose"),
+        ("nose_x,nose_y,nose_p,imu_x,imu_y,imu_p", {}, "nose imu"),
+        ("nose_x,nose_y,nose_p,imu_x,imu_y", {"imu_x": "keypoint"}, "nose imu"),
+        ("imu1_x,imu1_y,imu2_x,imu2_y", {"imu1_x": "keypoint"}, "imu1 imu2"),
+    ],
+)
+def test_a_sensor_beside_keypoints_is_none_of_them(read, header: str, roles, names: str) -> None:
+    assert read(header, **roles).names == tuple(names.split())
+
+
 def test_the_choice_between_keypoints_and_channels_can_be_overruled(read) -> None:
     assert read("wrist_x,wrist_y", wrist_x="channel").names == ("wrist_x", "wrist_y")
     assert read("x,y", x="keypoint").names == ("centroid",)

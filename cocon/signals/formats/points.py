@@ -52,9 +52,9 @@ def find_points(columns: Columns, measured: Sequence[int], *, tracked: bool) -> 
         return {}
     vectors, repeated = _group_axes(columns, measured)
     if not columns.individuals:
-        derived = _derived_vectors(columns, vectors)
-        derived_columns = [column for key in derived for column in vectors.pop(key).values()]
-        measured = [column for column in measured if column not in derived_columns]
+        others = {*_derived_vectors(columns, vectors), *_sensors_beside_points(columns, vectors)}
+        other_columns = [column for key in others for column in vectors.pop(key).values()]
+        measured = [column for column in measured if column not in other_columns]
     points = {key: axes for key, axes in vectors.items() if "x" in axes and "y" in axes}
 
     has_confidence = any("confidence" in axes for axes in points.values())
@@ -102,13 +102,24 @@ def _is_sensor(columns: Columns, part: str, axes: dict[str, int]) -> bool:
     return bool(_SENSOR.search(words(part))) or any(map(_SENSOR_UNIT.fullmatch, units))
 
 
+def _is_surely_point(columns: Columns, axes: dict[str, int]) -> bool:
+    return "confidence" in axes or any(map(columns.declared, axes.values()))
+
+
+def _sensors_beside_points(columns: Columns, vectors: Points) -> set[tuple[str, str]]:
+    """Return the vectors of sensors, if a body part shows that the table is one of keypoints."""
+    sensors = {key for key, axes in vectors.items() if _is_sensor(columns, key[1], axes)}
+    sure = {key for key, axes in vectors.items() if _is_surely_point(columns, axes)}
+    has_body_part = any({"x", "y"} <= vectors[key].keys() for key in sure - sensors)
+    return sensors - sure if has_body_part else set()
+
+
 def _derived_vectors(columns: Columns, vectors: Points) -> list[tuple[str, str]]:
     """Return the velocities and similar vectors that stand beside the body parts of an animal."""
     derived = []
     body_parts = []
     for (individual, part), axes in vectors.items():
-        is_point = "confidence" in axes or any(map(columns.declared, axes.values()))
-        if _DERIVED.search(words(part)) and not is_point:
+        if _DERIVED.search(words(part)) and not _is_surely_point(columns, axes):
             derived.append((individual, part))
         elif part and {"x", "y"} <= axes.keys() and not re.search(r"\b(pos|position|gps)\b", words(part)):
             body_parts.append(axes)
