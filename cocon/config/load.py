@@ -32,6 +32,7 @@ from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, FolderDataset, Section, ViewExtraction
 from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.config.schema.made import KEY, Made
+from cocon.config.schema.network import without_unread_shape
 from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import ConfigError
@@ -104,12 +105,17 @@ def load_config(
         document = kept.completed(document, made, workdir)
     named = validated(_Plugins, {"plugins": document.get("plugins", ())}, name, places)
     load_plugins(workdir / file for file in named.plugins)
+    default_recipes, users_keys = _defaults_and_users_keys(sources)
+    if isinstance(recipes := document.get("recipes"), Mapping):
+        document["recipes"] = {
+            recipe: without_unread_shape(keys, {key.removeprefix(f"{recipe}.") for key in users_keys})
+            for recipe, keys in recipes.items()
+        }
     config = validated(Config, document, name, places, lenient=lenient)
     for part in (config.results, *config.results.parents):
         if os.path.lexists(part) and not part.is_dir():
             fault = f"{name}: 'results' is {config.results}, but {part} is a file"
             raise ConfigError(fault, "give the name of a folder")
-    default_recipes, users_keys = _defaults_and_users_keys(sources)
     config.note_sources(default_recipes | kept.default_recipes(made), users_keys, made)
     apply_stored_backends(config, lenient=lenient)
     for dataset, section in config.datasets.items():
@@ -124,7 +130,9 @@ def _defaults_and_users_keys(sources: Sequence["_File"]) -> tuple[dict[str, Any]
     defaults: dict[str, Any] = {}
     users_keys: set[str] = set()
     for source in sources:
-        recipes = source.document.get("recipes") or {}
+        recipes = source.document.get("recipes")
+        if not isinstance(recipes, Mapping):
+            continue
         if is_bundled(source.path):
             defaults |= {name: bundled_recipes()[name] for name in recipes}
         elif "release" in source.document and (in_copy := defaults_in_copy(source.path)):

@@ -89,6 +89,28 @@ def test_the_user_s_epochs_replace_stored_steps() -> None:
     assert (stage.epochs, stage.steps, stage.batch_size) == (3, None, 8)
 
 
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_another_encoder_drops_our_layers_but_not_the_user_s(is_stored: bool) -> None:
+    if is_stored:
+        store(settings())
+    network = settings(network={"encoder": "r3d_18"}).recipe_of("mine").network
+    assert (network.of("rgb").encoder, network.of("rgb").width, network.of("flow").width) == (
+        "r3d_18",
+        24,
+        16,
+    )
+    with pytest.raises(ConfigError, match="r3d_18 does not read 'layers'"):
+        settings(network={"encoder": "r3d_18", "layers": [1, 1, 1, 1]})
+
+
+@pytest.mark.parametrize("network", [{"encoder": "s3d"}, {"views": {"rgb": {"encoder": "s3d"}}}])
+@pytest.mark.parametrize("recipe", ["r34_224", "improved"])
+def test_another_encoder_drops_the_layers_of_a_view_and_of_a_base(recipe: str, network: Any) -> None:
+    changes = {"datasets": {"ucf101": {"recipe": "r34_224"}}, "recipes": {recipe: {"network": network}}}
+    config = load_settings(changes=changes, lenient=True)
+    assert config.recipe_of("ucf101_improved").network.of("rgb").encoder == "s3d"
+
+
 def test_new_defaults_count_in_memory_until_a_run_stores_them() -> None:
     begin_with(RESULTS, "0.16.0")
     with with_new_defaults(["mine"]):

@@ -23,7 +23,7 @@ from cocon.config.schema.extraction import BackendName, Extraction
 from cocon.config.schema.jobs import Jobs
 from cocon.config.schema.made import Made
 from cocon.config.schema.model_views import faults_of_model_views
-from cocon.config.schema.network import Network
+from cocon.config.schema.network import Network, without_unread_shape
 from cocon.config.schema.observed import ObservedView
 from cocon.config.schema.pretraining import Pretraining
 from cocon.config.schema.protocols import Protocol
@@ -81,7 +81,7 @@ def with_changes(recipe: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[
         if name in ("epochs", "steps"):  # either replaces the other
             document = merged(document, nested({f"{section}.epochs": None, f"{section}.steps": None}))
         document = merged(document, nested({key: value}))
-    return document
+    return dict(without_unread_shape(document, changes))
 
 
 def changes_of_recipe(changes: Mapping[str, Any]) -> dict[str, Any]:

@@ -1,5 +1,6 @@
 """Section ``network`` of a recipe."""
 
+from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer, model_validator
@@ -83,7 +84,7 @@ class Network(_WithEncoders):
             given.append((f"views.{view}.", overrides.encoder or self.encoder, set_keys))
         for where, encoder, keys in given:
             entry = ENCODERS[encoder]
-            if entry.part:  # it may be chosen on top of our recipes, whose keys cannot be taken back
+            if entry.part:  # views with other encoders may read these keys
                 continue
             for key in SHAPE:
                 if key in keys and key not in entry.reads:
@@ -165,3 +166,28 @@ class Network(_WithEncoders):
             settings["weights"] = "random"
         unread = {*SHAPE, *self.added_keys()}.difference(keys_read)
         return Network(**{key: value for key, value in settings.items() if key not in unread})
+
+
+def without_unread_shape(recipe: Any, given: Collection[str]) -> Any:
+    """Return the document of a recipe without the keys of ``SHAPE`` that its encoders do not read.
+
+    So another encoder can be chosen on top of a recipe, whose keys cannot be taken back. The ``given`` dotted
+    keys stay, and so does all that is malformed, for the validation to refuse.
+    """
+
+    def pruned(section: Any, where: str, shared_encoder: Any = None) -> Any:
+        if not isinstance(section, Mapping):
+            return section
+        encoder = section.get("encoder") or shared_encoder
+        entry = ENCODERS.get(str(encoder))
+        unread = set(SHAPE).difference(entry.reads) if entry and not entry.part else set()
+        kept = {
+            key: value for key, value in section.items() if key not in unread or f"{where}.{key}" in given
+        }
+        if isinstance(views := kept.get("views"), Mapping):
+            kept["views"] = {view: pruned(views[view], f"{where}.views.{view}", encoder) for view in views}
+        return kept
+
+    if not isinstance(recipe, Mapping) or "network" not in recipe:
+        return recipe
+    return {**recipe, "network": pruned(recipe["network"], "network")}
