@@ -62,7 +62,8 @@ class FolderTable:
         every_video_alone: whether each video is its own group, so that clips of one recording may be in
             both training and test.
         without_test: the classes that lack training or test videos. Those in ``labels`` are still learned.
-        by_content: whether names and contents were compared to keep copies and related clips together.
+        compared: whether the clips were compared to keep copies and related ones together.
+        are_signals: whether they are files of tracks or sensors, which show no scene.
         left_out: the files that are not taken as videos.
         split_by_table: whether a user's table gave the split.
     """
@@ -72,7 +73,8 @@ class FolderTable:
     split_by_folders: bool
     every_video_alone: bool
     without_test: tuple[str, ...]
-    by_content: bool = False
+    compared: bool = False
+    are_signals: bool = False
     left_out: tuple[Path, ...] = ()
     split_by_table: bool = False
 
@@ -96,10 +98,11 @@ class FolderTable:
             lines.append(f"trained on but not tested, since no video can be held out: {', '.join(learned)}")
         if dropped := [label for label in self.without_test if label not in self.labels]:
             lines.append(f"without a label, since none of their videos is trained on: {', '.join(dropped)}")
-        if self.by_content and not self.every_video_alone:
+        if self.compared and not self.every_video_alone:
+            source, clues = ("recording", "names") if self.are_signals else ("scene", "names and content")
             lines.append(
-                f"Copies and clips of one scene stay in one split: {len(group_sizes):,} groups by names and "
-                "content. If you know persons or recordings, correct the columns 'group' and 'split'."
+                f"Copies and clips of one {source} stay in one split: {len(group_sizes):,} groups by "
+                f"{clues}. If you know persons or recordings, correct the columns 'group' and 'split'."
             )
         elif self.labels and self.every_video_alone and not (self.split_by_folders or self.split_by_table):
             lines.append(
@@ -173,8 +176,9 @@ def table_from_folder(
 
     Args:
         folder: the folder of videos.
-        by_content: decode a few frames of each video, to keep copies and clips of one recording together
-            (:mod:`cocon.datasets.own.recordings`). Otherwise a class with a single group loses its label.
+        by_content: compare the names and a few frames of each video, to keep copies and clips of one
+            recording together (:mod:`cocon.datasets.own.recordings`). Otherwise a class with a single group
+            loses its label.
         settings: the data set, if it may have other modalities.
 
     Raises:
@@ -243,7 +247,7 @@ def _table_of_places(
             for own_id, video, label, group in zip(video_ids, videos, labels, groups, strict=True)
         ]
         groups, split = _groups_and_roles(settings, clips, is_written=by_content)
-    compared = by_content and not are_split and not signal_at(folder / videos[0])
+    compared = by_content and not are_split
     table = _build_table(folder, videos, labels, groups, split, by_content=compared, rare_classes=by_content)
     rows = sorted([*table.rows, *set_aside], key=lambda row: natural_key(row.video))
     return replace(table, rows=tuple(rows), split_by_folders=are_split)
@@ -337,7 +341,8 @@ def _build_table(
         split_by_folders=False,
         every_video_alone=len(set(groups)) == len(videos),
         without_test=tuple(sorted(untested)),
-        by_content=by_content,
+        compared=by_content,
+        are_signals=any(signal_at(folder / video) for video in videos[:1]),
     )
 
 

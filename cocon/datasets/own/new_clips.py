@@ -12,7 +12,6 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED
 from cocon.datasets.own.folder_table import MAX_COMPARED, TEST_ONE_IN, natural_key
 from cocon.datasets.own.levels import Place
 from cocon.files.videos import video_id
-from cocon.signals.recordings import signal_at
 
 
 @dataclass(frozen=True)
@@ -131,7 +130,7 @@ def _joined_by_content(
     """
     classes = {clip.label for clip in new if clip.group not in known_groups} - {""}
     compared = [clip for clip in (*settled, *new) if clip.label in classes]
-    if not 1 < len(compared) <= MAX_COMPARED or signal_at(folder / compared[0].file.video):
+    if not 1 < len(compared) <= MAX_COMPARED:
         return list(new), set()
     compared.sort(key=lambda clip: natural_key(clip.file.video))
     scenes, tested = _compare(folder.absolute(), tuple(compared))

@@ -13,6 +13,8 @@ import numpy as np
 from cocon.datasets.grouping import connected
 from cocon.datasets.own.copies import find_copies, signature
 from cocon.datasets.own.scenes import colour_histogram, split_by_scenes
+from cocon.signals.finding import recording_name
+from cocon.signals.recordings import signal_at
 from cocon.text.progress import READING, progress_of
 from cocon.video import Span, VideoError, duration, open_video
 
@@ -66,6 +68,8 @@ def split_by_recordings(
 ) -> tuple[list[int], set[int]]:
     """Group videos by names and content, and choose whole groups to be tested.
 
+    Files of tracks or sensors show no scene, so only their names count, and none is chosen.
+
     Args:
         paths: the videos, sorted by name.
         labels: their classes.
@@ -75,13 +79,25 @@ def split_by_recordings(
     Returns:
         For each video the number of the first one of its group, and the numbers of those to be tested.
     """
+    if signal_at(paths[0]):
+        return _joined_by_names(paths, labels, groups, copies=[]), set()
     contents = progress_of(
         map(_colours_and_signature, paths), len(paths), READING, min_step=_MIN_PROGRESS_STEP
     )
     histograms, signatures = zip(*contents, strict=True)
     decoded = {str(video): frames for video, frames in enumerate(signatures) if len(frames)}
+    copies = [(int(a), int(b)) for a, b, _ in find_copies(decoded, decoded)]
+    roots = _joined_by_names(paths, labels, groups, copies)
+    roots, tested = split_by_scenes(np.stack(histograms), labels, roots, share)
+    return _connected_components(len(paths), _links_by_key(roots)), tested
+
+
+def _joined_by_names(
+    paths: Sequence[Path], labels: Sequence[str], groups: Sequence[str], copies: Iterable[tuple[int, int]]
+) -> list[int]:
+    """Return for each video the number of the first one that its group, its name or a copy links it to."""
     given_links = _links_by_key(groups)
-    inferred_links = [(int(a), int(b)) for a, b, _ in find_copies(decoded, decoded)]
+    inferred_links = list(copies)
     for names in _recording_names(paths, labels):
         inferred_links += _links_by_key(names)
     roots = _connected_components(len(paths), given_links + inferred_links)
@@ -89,9 +105,7 @@ def split_by_recordings(
     group_counts = Counter(label for label, _ in set(zip(labels, roots, strict=True)))
     untestable = {label for label, count in group_counts.items() if count == 1}
     kept_links = [(a, b) for a, b in inferred_links if untestable.isdisjoint((labels[a], labels[b]))]
-    roots = _connected_components(len(paths), given_links + kept_links)
-    roots, tested = split_by_scenes(np.stack(histograms), labels, roots, share)
-    return _connected_components(len(paths), _links_by_key(roots)), tested
+    return _connected_components(len(paths), given_links + kept_links)
 
 
 def _recording_names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[list[str]]:
@@ -99,7 +113,7 @@ def _recording_names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[l
 
     A camera's prefix, the class's name, and a name that nearly all of a class has are no recording's.
     """
-    stems = [path.stem.casefold() for path in paths]
+    stems = [(recording_name(path) if signal_at(path) else path.stem).casefold() for path in paths]
     original_stems = [_COPY.sub("", stem) for stem in stems]
     # As HMDB51 has it, the film stands before the class: Crash_stand_f_cm_np1_ri_bad_12
     films = [stem.rpartition(f"_{label.casefold()}_")[0] for stem, label in zip(stems, labels, strict=True)]

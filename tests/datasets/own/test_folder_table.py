@@ -1,3 +1,4 @@
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -5,6 +6,7 @@ import pytest
 from cocon.datasets.own.folder_table import FolderTable, deal_splits, table_from_folder
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
+from cocon.signals.recordings import as_recordings, files_in
 from tests.datasets.cases import put, section
 
 
@@ -89,6 +91,23 @@ def test_a_recording_that_gives_most_of_a_class_is_not_divided(
     table = table_of(tmp_path, *names, f"rare/{larger}_7.mp4", f"rare/{larger}_8.mp4", by_content=True)
     tested = {row.video for row in table.rows if row.split == "test" and row.label != "rare"}
     assert tested == {name for name in names if smaller in name}
+
+
+@pytest.mark.parametrize("suffix", [".csv", "DLC_resnet50_miceshuffle1_5.csv"])
+@pytest.mark.parametrize(("stem", "groups"), [("rec{rec}_00{n}", 3), ("{label}_{rec}{n}", 30)])
+def test_tracks_are_grouped_by_their_names_and_not_decoded(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stem: str, groups: int, suffix: str
+) -> None:
+    monkeypatch.delattr("cocon.datasets.own.recordings.open_video")
+    for label, rec, n in product(("sit", "walk"), range(3), range(5)):
+        name = f"{label}/{stem.format(label=label, rec=rec, n=n)}{suffix}"
+        put(tmp_path / name, name)
+    with as_recordings(files_in(tmp_path, 25)):
+        table = table_from_folder(tmp_path, by_content=True)
+    assert len({(row.group, row.split) for row in table.rows}) == groups
+    assert not table.without_test
+    said = "one recording stay in one split: 3 groups by names." if groups == 3 else "may be on both sides"
+    assert said in table.describe(Path("t.csv"))
 
 
 def test_a_recording_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -> None:

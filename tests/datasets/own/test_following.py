@@ -3,13 +3,16 @@
 import shutil
 from collections import Counter
 from collections.abc import Iterable
+from itertools import product
 from pathlib import Path
 
 import pytest
 
 from cocon.config.schema import FolderDataset
+from cocon.config.schema.observed import ObservedView
 from cocon.datasets.own.folder_table import table_from_folder
 from cocon.datasets.own.followed_table import TableUpdate, restore_rows, start_following
+from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 from tests.datasets.cases import put
@@ -71,6 +74,24 @@ def test_a_renamed_class_is_renamed_among_several_labels() -> None:
     TableUpdate(several).write()
     labels = Counter(video.label for video in list_videos(several))
     assert labels == {"run;stroll": 2, "run": 7, "stroll": 7}
+
+
+def test_new_tracks_join_the_recording_that_their_names_give() -> None:
+    settings = SECTION.model_copy(update={"observed": {"tracks": ObservedView(rate=25)}})
+
+    def track(*recordings: int, clips: Iterable[int]) -> None:
+        for label, recording, clip in product(("run", "walk"), recordings, clips):
+            put(VIDEOS / f"{label}/rec{recording}_{clip}.csv", f"a,{label}\n{recording},{clip}\n")
+
+    track(1, 2, 3, clips=[0, 1])
+    with with_own_files(settings):
+        table_from_folder(VIDEOS, by_content=True).write(TABLE)
+    start_following(settings)
+    track(1, 2, 3, 4, clips=[2, 3, 4])
+    TableUpdate(settings).write()
+    rows = [line.split(",") for line in TABLE.read_text().splitlines()[1:]]
+    assert len(rows) == 36
+    assert len({(Path(video).name[:4], split, group) for video, _, split, group in rows}) == 4
 
 
 def test_a_quarter_of_a_new_class_is_tested_and_the_others_stay() -> None:
