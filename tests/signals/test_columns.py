@@ -106,6 +106,29 @@ def test_the_rows_of_two_devices_are_not_mixed(read) -> None:
     assert read(*table, device="sensor").names == ("hip acc", "arm acc")
 
 
+@pytest.mark.parametrize("every", [1, 20])
+@pytest.mark.parametrize("header", ["time,sensor,acc", "frame,Sensor no,acc"])
+def test_numbers_name_the_sensors_that_share_their_times(read, header: str, every: int) -> None:
+    rows = [f"{time},{n},{n}.5" for time in range(60) for n in (1, 2) if n == 1 or time % every == 0]
+    signal = read(header, rows)
+    assert signal.names == ("1 acc", "2 acc")
+    assert signal.values_NPD[::every, :, 0].tolist() == [[1.5, 2.5]] * (60 // every)
+
+
+@pytest.mark.parametrize(
+    ("rows_per_time", "values_N"),
+    [(1, np.arange(60) % 2), (10, np.arange(60) % 2), (2, np.arange(60) * 37 % 101), (10, np.eye(60)[7])],
+)
+def test_a_sensor_that_measures_whole_numbers_stays_a_channel(read, rows_per_time: int, values_N) -> None:
+    rows = [f"{row // rows_per_time},{value:g},{np.sin(row)}" for row, value in enumerate(values_N)]
+    assert read("time,sensor,acc", rows).names == ("sensor", "acc")
+
+
+def test_the_number_of_the_sensor_that_an_animal_wears_leaves_its_track(read) -> None:
+    rows = [f"{time},{animal},{time + 1},5" for time in range(3) for animal in ("a,1", "b,2")]
+    assert read("time,track,sensor,x,y", rows).individuals == ("a", "b")
+
+
 @pytest.mark.parametrize("empty", [3, 3000])
 def test_the_empty_frames_of_sleap_are_no_animal(read, empty: int) -> None:
     rows = [f",{frame},,,," for frame in range(empty)]

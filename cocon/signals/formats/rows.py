@@ -1,6 +1,8 @@
 """Groups the rows of a table by animal, body part or sensor, and puts them in the order of time."""
 
 import re
+from dataclasses import replace
+from functools import reduce
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,6 +19,7 @@ _ANIMAL = re.compile(
     r"|track(let|er)?|trajectory|instance|animal|mouse|rat|fly|fish|larva|worm|bird|cow|name)"
     r" ?(id|idx|index|no|nr|num|number|name)?"
 )
+_NUMBERED_SENSOR = re.compile(r"sensor( (idx|index|no|nr|num|number))?")
 #: In a shorter file, nothing shows that a row is only late.
 _FEWEST_ROWS = 20
 #: A row may arrive late by so many seconds, or by so many sampling intervals.
@@ -30,6 +33,26 @@ def sensor_column(columns: Columns) -> int | None:
         if (columns.declared(column) or words(columns.names[column])).startswith("sensor"):
             return column
     return None
+
+
+def with_sensor_names(columns: Columns, rows: NDArray[np.intp], when_N: NDArray[np.float64]) -> Columns:
+    """Turn the numbers of a column ``sensor`` into names, if only they tell apart the rows of one time.
+
+    The arguments are those of :func:`group_rows`.
+    """
+    for column, name in enumerate(columns.names):
+        if not _NUMBERED_SENSOR.fullmatch(words(name)) or column in columns.texts or columns.declared(column):
+            continue
+        if (columns.numbers(column)[rows] % 1 != 0).any() or len(group_rows(columns, rows, when_N)[0]) > 1:
+            continue
+        sensors = _grouped(columns, rows, [], [column])
+        # A coarse clock repeats the times of a measurement too, but also for each one of its values.
+        if len(sensors) < 2 or _count_samples(sensors, when_N) < 0.9 * len(rows):
+            continue
+        times = [when_N[track] for track in sensors.values()]
+        if 2 * len(reduce(np.intersect1d, times)) > min(map(len, times)):
+            return replace(columns, texts=columns.texts | {column: _joined_cells(columns, [column])})
+    return columns
 
 
 def group_rows(

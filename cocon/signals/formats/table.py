@@ -14,7 +14,7 @@ from cocon.signals.formats.columns import Columns, words
 from cocon.signals.formats.limits import check_shape
 from cocon.signals.formats.measurements import label_changes, measured_columns
 from cocon.signals.formats.points import CENTRE, Points, are_pixels, find_points, keypoints
-from cocon.signals.formats.rows import Tracks, group_rows, in_order, sensor_column
+from cocon.signals.formats.rows import Tracks, group_rows, in_order, sensor_column, with_sensor_names
 from cocon.signals.formats.written_times import date_column
 from cocon.signals.options import read_as_option
 from cocon.signals.signal import Signal
@@ -63,6 +63,7 @@ def table_signal(columns: Columns) -> Signal:
         if time_column in columns.texts and (dates := date_column(columns, time_column)) is not None:
             used.append(dates)
     rows = np.flatnonzero(np.isfinite(when_N))
+    columns = with_sensor_names(columns, rows, when_N)
     measured = measured_columns(columns, used)
     tracks, grouping = group_rows(columns, _without_empty_frames(columns, rows, measured), when_N)
     measured = [column for column in measured if column not in grouping]
