@@ -11,6 +11,7 @@ from typing import Any
 from cocon.commands.run_guide import Choices, Guide
 from cocon.config import flat
 from cocon.config.editing import set_value
+from cocon.config.reading import read_file
 from cocon.config.schema import Config, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.listing import Listing
@@ -28,7 +29,7 @@ from cocon.timelines.recordings.listing import Untrimmed, list_untrimmed
 from cocon.timelines.recordings.observed_review import describe_view, doubts_about_view
 from cocon.timelines.recordings.recording import length
 from cocon.timelines.recordings.rows import has_times
-from cocon.timelines.workflow.chooser import check_motifs_possible
+from cocon.timelines.workflow.chooser import check_motifs_possible, whole_views
 from cocon.timelines.workflow.time_step import finer_step_keys, frame_of, needed_step, step_of_timelines
 
 log = logging.getLogger(__name__)
@@ -61,7 +62,7 @@ class RecordingsGuide(Guide):
         return keys
 
     def renew_settings(self, settings: Path, section: FolderDataset) -> None:
-        """Write a finer time step into the settings, if the first labels of a project need one."""
+        """Write a finer time step and its views into the settings, if a project's first labels need one."""
         if not (changes := finer_step_keys(self.config, self.name, list_untrimmed(section))):
             return
         for dotted_key, value in flat(changes).items():
@@ -69,6 +70,11 @@ class RecordingsGuide(Guide):
             while not set_value(settings, keys, value):  # the file lacks this section, so its parent gets it
                 value = {keys.pop(): value}
         say(f"{settings}: now with a finer time step")
+        written = flat(read_file(settings, str(settings))[0] or {})
+        views = whole_views(lambda key: written.get(f"recipes.{section.recipe}.{key}"))
+        if added := [view for view in views if view not in section.extra_views]:
+            set_value(settings, ("datasets", self.name, "extra_views"), [*added, *section.extra_views])
+            say(f"{settings}: now with the full frame too, since a crop may miss a quick event")
 
     def check_table(self, section: FolderDataset, listing: Listing, choices: Choices) -> None:
         """Also check the options of motifs, and that the table has the saved marks."""

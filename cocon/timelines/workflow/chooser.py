@@ -1,6 +1,6 @@
 """Chooses the settings of a new project of recordings."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset, Recipe
@@ -150,13 +150,22 @@ def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep) -> None:
     new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **keys)
 
 
+def whole_views(chosen: Callable[[str], object]) -> list[str]:
+    """Return the views of the whole picture, if a project has chosen crops of persons and a finer step.
+
+    Args:
+        chosen: returns what the project's own settings say for a key of its recipe, or None.
+    """
+    # For slow events the whole picture mainly tells the room: the folds of UR Fall lose up to 3 points of F1.
+    is_needed = chosen("clip.framing") == "persons" and chosen("evaluation.time_step")
+    return list(WHOLE.values()) if is_needed else []
+
+
 def _choose_extra_views(new: NewSettings, listed: Untrimmed) -> None:
     """Add the whole picture for quick events of cropped persons, and the sway of sensors."""
-    views: list[str] = []
+    views = whole_views(new.in_recipe)
     reasons = []
-    # For slow events the whole picture mainly tells the room: the folds of UR Fall lose up to 3 points of F1.
-    if new.in_recipe("clip.framing") == "persons" and new.in_recipe("evaluation.time_step"):
-        views += WHOLE.values()
+    if views:
         reasons.append("A crop may miss a quick event of another person, so the full frame is read too.")
     sensors = [
         name

@@ -11,6 +11,7 @@ from cocon.commands.run_guide import Choices
 from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.datasets.given_views import GivenViews
+from cocon.datasets.own.subjects import Subjects
 from cocon.errors import ConfigError
 from cocon.timelines.recordings.events import NONE, Event
 from cocon.timelines.recordings.time_step import time_step_of
@@ -30,10 +31,10 @@ def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-def describe(**choices: Any) -> tuple[list[str], Config]:
+def describe(subjects: Subjects = "other", **choices: Any) -> tuple[list[str], Config]:
     """Return the targets and the settings of ``cocon run rec`` with these options."""
     targets, files = describe_folder(
-        Path("rec"), Choices(subjects="other", **choices), load_config(CONFIG), [CONFIG]
+        Path("rec"), Choices(subjects=subjects, **choices), load_config(CONFIG), [CONFIG]
     )
     return targets, load_config(CONFIG, *files)
 
@@ -92,6 +93,19 @@ def test_quick_first_labels_are_told_the_command_for_a_finer_step(
     assert "Time step: 0.04 s (one frame), since the events of 'hit' are points" in capsys.readouterr().out
     assert kind == "tracks" or config.recipe_of("rec").extraction.fps == 25
     assert describe(new_defaults=True)[1].recipe_of("rec") == config.recipe_of("rec")
+
+
+@pytest.mark.parametrize(
+    ("subjects", "table", "views"),
+    [("persons", "quick", ("rgb_whole", "flow_whole")), ("persons", "slow", ()), ("other", "quick", ())],
+)
+def test_a_finer_step_adds_the_full_frame_to_crops_of_persons(
+    subjects: Subjects, table: str, views: tuple[str, ...]
+) -> None:
+    recorded(6)
+    describe(motifs=3, subjects=subjects)
+    _, config = describe(table=Path(f"{table}.csv"), subjects=subjects, new_defaults=True)
+    assert config.datasets["rec"].extra_views == views
 
 
 def test_the_labels_of_tracks_choose_the_step_of_their_features_but_not_of_their_pretraining() -> None:
