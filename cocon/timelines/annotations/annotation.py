@@ -46,6 +46,7 @@ class Annotation(NamedTuple):
         accepted_at: when its excerpt was accepted on the marking page, in ISO 8601, if the table says so.
         is_edited: its label has been changed by hand since the marking page saved it.
         is_carried: the marking page has copied it from an earlier round, and says so.
+        arena: where it is shown, if a table says so and the videos have a layout.
     """
 
     video: str
@@ -60,6 +61,7 @@ class Annotation(NamedTuple):
     accepted_at: str = ""
     is_edited: bool = False
     is_carried: bool = False
+    arena: str = ""
 
 
 @dataclass(frozen=True)

@@ -71,6 +71,7 @@ class Layout:
         subject: the column that says who shows it.
         roles: the columns of splits and groups.
         ours: whether the table is a timeline that we wrote.
+        arena: the column that says in which region of a layout it is.
         unclear: the cells of times whose comma may stand between thousands.
     """
 
@@ -81,6 +82,7 @@ class Layout:
     subject: str
     roles: Sequence[str]
     ours: bool
+    arena: str = ""
     unclear: set[str] = field(default_factory=set)
 
     def times_of(self, row: Mapping[str, str]) -> tuple[str, str]:
@@ -95,7 +97,8 @@ class Layout:
         yield str(self.times)
         if self.observer:
             yield f"'{self.observer}' gives the observer"
-        if unread := [c for c in table.unread if c not in (self.video, self.observer, self.subject)]:
+        read = self.video, self.observer, self.subject, self.arena
+        if unread := [column for column in table.unread if column not in read]:
             yield f"not read: {listed(unread)}"
 
 
@@ -126,7 +129,7 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
                 return None
             if not _has_times(sheet, context, video, labels[0], times) or not times:
                 raise NoTimesError(f"{sheet.place} has no times", "add the columns start and end")
-    layout = _layout(table, video, times, columns, ours, prefers_arena=bool(context.names.ids))
+    layout = _layout(table, video, times, columns, ours, has_layout=bool(context.names.ids))
     with _errors_as_refusals(context.in_folder and not layout.labels):
         rows = rows_of(table, literal=context.literal or ours)
     # Tables that were pasted together may repeat their header.
@@ -212,7 +215,7 @@ def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: Ra
 
 
 def _layout(
-    table: Table, video: str, times: RangeColumns, columns: Columns, ours: bool, *, prefers_arena: bool
+    table: Table, video: str, times: RangeColumns, columns: Columns, ours: bool, *, has_layout: bool
 ) -> Layout:
     labels = _labels(table, columns, events=True)
     if not any(map(split_number, table.columns)) and not named(labels, COLUMNS["split"]):
@@ -225,12 +228,12 @@ def _layout(
     others = [column for column in free if column != observer]
     # Without a column of labels, "patient" may hold the patient's behaviours.
     person = column_of_persons(others) if labels else ""
-    # With a layout.csv, the arena finds an event's region. Otherwise the individual is the better group.
-    names = (*_SUBJECT, *_ARENA, person) if prefers_arena else (*_SUBJECT, person, *_ARENA)
-    subject = next(iter(named(others, names).values()), "")
+    # The individual is a better group than its arena.
+    subject = next(iter(named(others, (*_SUBJECT, person, *_ARENA)).values()), "")
+    arena = next(iter(named(others, _ARENA).values()), "") if has_layout else ""
     of_the_page = ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
     table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, *of_the_page])
-    return Layout(video, labels, times, observer, subject, roles, ours)
+    return Layout(video, labels, times, observer, subject, roles, ours, arena)
 
 
 def _without_units_and_sums(
@@ -271,7 +274,8 @@ def _columns_of_names(table: Table, layout: Layout, rows: Sequence[Row]) -> list
         NoAnnotationsError: it is another table.
     """
     times = layout.times
-    taken = ("", layout.video, times.start, times.end, layout.observer, layout.subject, *layout.roles)
+    taken = {"", layout.video, times.start, times.end, *layout.roles}
+    taken |= {layout.observer, layout.subject, layout.arena}
     others = [c for c in table.columns if c not in taken and not clock_unit(c) and not REMARKS.fullmatch(c)]
     text_columns = [
         column for column in others if not any(is_time(row[column].lstrip("-")) for _, row in rows)

@@ -84,7 +84,7 @@ def _doubled(
     annotations: Sequence[Annotation], cells: Mapping[str, Mapping[str, str]], unread: Sequence[str]
 ) -> Iterator[str]:
     """Yield a warning if events stand twice, and an unread column always tells the two apart."""
-    kind = attrgetter("video", "observer", "subject", "label")
+    kind = attrgetter("video", "observer", "subject", "arena", "label")
     events = [event for event in annotations if event.label not in ("", NONE) and event.origin in cells]
     twice = [
         (one.origin, other.origin)
@@ -169,7 +169,10 @@ def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Contex
             start, end = in_seconds(start, end, frame_times(path), path, where)
         ids = (cell for column, cell in row.items() if column.lower() == "id" and cell in context.names.ids)
         subject = row[layout.subject] if layout.subject else next(ids, "")
-        event = Annotation(recording, start, end, "", where, subject=subject, cells=_roles(row, layout))
+        arena = layout.arena and row[layout.arena]
+        event = Annotation(
+            recording, start, end, "", where, subject=subject, arena=arena, cells=_roles(row, layout)
+        )
         event = event._replace(
             accepted_at=row.get(ACCEPTED_AT, ""), is_edited=is_edited(row), is_carried=bool(row.get(CARRIED))
         )

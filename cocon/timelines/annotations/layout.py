@@ -38,8 +38,8 @@ class LaidOut(NamedTuple):
 def move_to_recordings(exports: Sequence[Export], layout: Sequence[LaidOut]) -> None:
     """Change the exports so that they name recordings, and count on their clocks.
 
-    Of a file's several regions, an event belongs to the one that its subject names, or else its own file.
-    A file of a recording that no export is about was not watched.
+    Of a file's several regions, an event belongs to the one that its arena names, or else its subject, or
+    else its own file. A file of a recording that no export is about was not watched.
 
     Raises:
         DatasetError: the region of an event is not clear, or it lies beyond the end of its file.
@@ -84,16 +84,17 @@ def _meant(event: Annotation, regions: Sequence[LaidOut], export: Export) -> Seq
     """Return those regions of a video to which an event belongs."""
     if len(regions) < 2:
         return regions
-    clues = event.subject, Path(event.subject).name, Path(export.place).stem
+    clues = event.arena, event.subject, Path(event.subject).name, Path(export.place).stem
     for word in filter(None, map(look_alike, clues)):
         by_id = [region for region in regions if word == look_alike(region.id)]
         matching = by_id or [region for region in regions if word in map(look_alike, region.cells.values())]
         if len(matching) == 1:
             return matching
-    if event.label in ("", NONE) and not (event.subject or export.ours):
+    named = event.arena or event.subject
+    if event.label in ("", NONE) and not (named or export.ours):
         return regions
     ids = listed(region.id for region in regions)
-    fault = f"'{event.subject}' is not one of them" if event.subject else "none of them is named"
+    fault = f"'{named}' is not one of them" if named else "none of them is named"
     raise DatasetError(
         f"{event.origin}: {event.video} has the regions {ids}, and {fault}",
         "write the region's id in place of the video or as the subject, or name this file after it",

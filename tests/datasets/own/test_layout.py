@@ -59,11 +59,21 @@ def events(text: str, name: str = "events.csv") -> list[tuple]:
         ("right.csv", "start,end,label\n38,43,rear"),
         ("events.csv", "video,id,start,end,label\na.mp4,right,38,40,rear\nb.mp4,right,0,3,rear"),
         ("events.csv", "video,arena,start,end,label\nb.mp4,Right,0,3,rear\na.mp4,Right,38,end,rear"),
+        ("events.csv", "video,subject,arena,start,end,label\nb,dam,right,0,3,rear\na,dam,right,38,40,rear"),
+        ("events.csv", "video,subject,cage,start,end,label\nb,m2,7,0,3,rear\na,m2,7,38,40,rear"),
         ("boris.csv", BORIS),
     ],
 )
 def test_an_event_finds_its_arena_and_is_one_across_the_cut(name: str, text: str) -> None:
     assert events(text, name) == [("right", 0, 38, NONE), ("right", 38, 43, "rear"), ("right", 43, 80, NONE)]
+
+
+def test_one_subject_in_two_arenas_is_not_marked_twice(caplog: pytest.LogCaptureFixture) -> None:
+    table = "video,subject,arena,start,end,label\na,resident,left,1,2,rear\na,resident,{},1,2,rear"
+    assert {("left", 1, 2, "rear"), ("right", 1, 2, "rear")} <= set(events(table.format("right")))
+    assert "twice" not in caplog.text
+    with pytest.raises(DatasetError, match="'middle' is not one of them"):
+        events(table.format("middle"))
 
 
 def test_files_without_rows_and_time_before_the_start_are_unknown() -> None:
