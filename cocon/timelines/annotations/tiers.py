@@ -111,12 +111,12 @@ def label_tiers(exports: Sequence[Tiers], columns: Columns) -> list[str]:
         read = [tier for tier in export.values if tier in export.own or tier not in spoken]
         export.notes.insert(0, f"the tiers {listed(read)}" if read else "no tier")
         for tier in read:
-            coder = tier if _CODER.search(tier) else ""
+            # That a name means a coder is only a guess, and the user wants all named tiers to be learned.
+            coder = tier if _CODER.search(tier) and not tiers_are_named else ""
             for event in export.values[tier]:
                 is_mark = event.label.lower() in _MARKS and event.label not in export.own
                 label = tier if is_mark or (tier in by_name and tier not in export.own) else event.label
-                observer = "" if tiers_are_named else event.observer or coder
-                export.add(event._replace(label=label, observer=observer), typed=label != tier)
+                export.add(event._replace(label=label, observer=event.observer or coder), typed=label != tier)
         if by_name & export.values.keys() - export.own:
             export.notes.append("the names of tiers are the labels")
     return left_out

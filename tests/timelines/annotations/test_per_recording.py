@@ -251,6 +251,22 @@ def test_the_tiers_of_two_coders_are_not_added_up(read):
     assert labels(read("a.eaf", label="coder2")) == ["nod"]
 
 
+def test_the_annotators_of_named_tiers_are_observers(read):
+    for name, values in {"Ann": ["nod", "bow"], "Ben": ["nod"]}.items():
+        read(f"both/{name}.eaf", tiers_of(head=values).replace("<TIER ", f'<TIER ANNOTATOR="{name}" '))
+    assert labels(read("both", label="head", reference="Ann")) == ["bow", "nod"]
+    assert labels(read("both", label="head", reference="Ben")) == ["nod"]
+
+
+def test_named_tiers_are_all_read_unless_their_annotators_mark_the_same(read):
+    text = tiers_of(head=["nod"], hands=["wave"])
+    for tier, name in {"head": "Ann", "hands": "Ben"}.items():
+        text = text.replace(f'TIER_ID="{tier}"', f'TIER_ID="{tier}" ANNOTATOR="{name}"')
+    assert labels(read("a.eaf", text, label=["head", "hands"])) == ["nod", "wave"]
+    text = tiers_of(observer=["nod", "bow"], decoder=["nod", "nod"])
+    assert labels(read("a.eaf", text, label=["observer", "decoder"])) == ["bow", "nod", "nod"]
+
+
 def test_a_symbolic_subdivision_shares_its_parent(read):
     second = annotation("a2", "grasp", "a0").replace(
         "ANNOTATION_REF", 'PREVIOUS_ANNOTATION="a1" ANNOTATION_REF'
