@@ -1,10 +1,11 @@
 """Fit the classifier of timelines on annotated recordings, and measure it on held-out time.
 
 The pretraining leaves out the held-out time, and 3 s to either side. A new recording can join the test, or
-replace the quarters of recordings. If you name groups later and no held-out group is whole any more, the test
-is chosen again, and the encoders are pretrained again. In results/<name>/events.csv, the split is empty for
-time that only the saved model learns. If the held-out time has no event, events.json has no_accuracy, and the
-model's metrics_ is empty.
+replace the quarters of recordings. Unless the table has test rows, the test is chosen again, and the encoders
+are pretrained again, in two cases. One is that your groups join recordings, and a whole group can be tested
+while none is yet. The other is that you have annotated some of every held-out recording, but marked no event
+there. In results/<name>/events.csv, the split is empty for time that only the saved model learns. If the
+held-out time has no event, events.json has no_accuracy, and the model's metrics_ is empty.
 
 events.json has the following metrics, in which unknown time never counts:
   frame accuracy    the share of frames, ten a second, with exactly the right classes; without point events
