@@ -301,6 +301,16 @@ def test_a_job_that_is_given_in_part_keeps_the_rest_of_its_defaults() -> None:
     assert (jobs.pretrain_stage2.threads_with(0), jobs.pretrain_stage2.memory_with(0)) == (4, 8000)
 
 
+@pytest.mark.parametrize("view", ["rgb", ""])
+def test_a_shard_in_a_bucket_leaves_no_hidden_copy(folder: Path, view: str) -> None:
+    local, remote = (
+        extraction.extract(Project(config_with(shard_storage=storage)), "mine", "00000", view)
+        for storage in ("", "s3://shards/project")
+    )
+    assert set(local.options) - set(remote.options) == {"--remember"}
+    assert local.depends == remote.depends
+
+
 def test_the_parameters_of_a_filter_count_where_it_is_used(folder: Path) -> None:
     def document(**pose: Any) -> Any:
         settings = config_with({"extraction": {"pose": pose}})

@@ -59,6 +59,7 @@ def test_shards_are_written_to_and_read_from_a_bucket(workflow, bucket: Any, tmp
     keys = ["project/README.txt", "project/mine/shards/rgb/00000.h5"]
     assert [stored.key for stored in bucket.objects.all()] == keys
     assert not (tmp_path / "results" / "mine" / "shards").exists()
+    assert not list(tmp_path.rglob(".*.last"))
 
     # Another machine, with nothing but the results and the bucket: nothing is extracted anew.
     shutil.rmtree(tmp_path / ".snakemake" / "storage", ignore_errors=True)

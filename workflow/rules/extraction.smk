@@ -229,7 +229,7 @@ rule extract:
         "Extracting {wildcards.view} of {wildcards.dataset}, shard {wildcards.shard}"
     shell:
         "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
-        f"{EXTRACT} {{params.command}} --manifest {{params.table:q}} --remember {{params.options:q}}"
+        f"{EXTRACT} {{params.command}} --manifest {{params.table:q}} {{params.options:q}}"
         " --threads {threads} --output {output:q} >> {log:q} 2>&1 && {params.record}"
 
 
@@ -272,7 +272,7 @@ rule extract_persons:
         "Extracting mask and pose of {wildcards.dataset} in one pass, shard {wildcards.shard}"
     shell:
         "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
-        f"{EXTRACT} pose --manifest {{params.table:q}} --remember {{params.options:q}}"
+        f"{EXTRACT} pose --manifest {{params.table:q}} {{params.options:q}}"
         " --threads {threads} --output {output.pose:q} --also mask {output.mask:q}"
         " --also-settings mask {params.mask:q} >> {log:q} 2>&1 && {params.record}"
 

@@ -198,6 +198,7 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
         inputs,
         {**depends, **pictures, "videos": project.lists.members(dataset, int(shard), origin)},
         lambda: merged(*map(said_by_shard, paths)),
+        remember=not project.config.shard_storage,  # with a bucket, the link would be a whole local copy
         **options,
     )
     recipe = project.config.recipe_of(dataset)
