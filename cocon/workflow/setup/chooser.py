@@ -124,7 +124,7 @@ class Chooser:
         if left_out and self.new.section.form == CLIPS:
             reason = "Pretrained models outside model_views help to label the unlabelled clips."
             self.new.choose_for_dataset(reason, published_teachers=True)
-        if self.download and not overwrite:
+        if self.download and not overwrite and not self.config.container:  # that has its own packages
             section = self.new.section.model_copy(update={"model_views": tuple(model_views)})
             sources = section.published_views
             check_available([source for view, source in sources.items() if section.model_may_use(view)])

@@ -162,7 +162,8 @@ def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Ite
         for rule, dataset, view in jobs
         if rule in ("download", "extract") and view_named(view).is_pretrained
     }
-    check_available(sorted({source for source, _ in needed}))
+    if not config.container:  # it has its own packages, and may have another cache
+        check_available(sorted({source for source, _ in needed}))
     for model in map(published_model, sorted(source for source, rule in needed if rule == "download")):
         size = f"{model.size / 1e6:,.0f} MB, " if model.size else ""
         yield f"pretrained model {model.title}: {size}licence: {model.licence}; downloaded once, then cached"

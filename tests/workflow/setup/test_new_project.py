@@ -2,6 +2,8 @@
 
 import csv
 import shutil
+import sys
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -11,6 +13,7 @@ from cocon.config.load import load_config
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
 from cocon.datasets.split_checks import check_labels
+from cocon.errors import AssetError
 from cocon.video import Span
 from cocon.workflow.setup.new_project import start_project
 from tests.datasets.cases import put
@@ -58,6 +61,16 @@ def test_a_class_of_one_group_is_learned_and_named(
     monkeypatch.chdir(tmp_path / "work")
     section = load_config(CONFIG, Path("fit.yaml")).datasets["videos"]
     check_labels(section, list_videos(section))
+
+
+def test_with_a_container_the_host_needs_no_torch(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "torch", None)
+    given = [Video(f"{n}{c}", tmp_path / f"{n}{c}.mp4", c, "", {}) for n in "12" for c in "ab"]
+    start = partial(start_project, name="videos", videos=given, settings=tmp_path / "videos.yaml", tell=print)
+    config = load_config(CONFIG)
+    with pytest.raises(AssetError, match="need the package torch"):
+        start(config)
+    assert start(config.model_copy(update={"container": "cocon.sif"}))
 
 
 def test_ranges_keep_their_times(tmp_path: Path) -> None:

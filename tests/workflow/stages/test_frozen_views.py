@@ -1,6 +1,7 @@
 """The skeleton and pretrained models as views: their jobs, and the ensembles that they join."""
 
 import re
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -140,6 +141,13 @@ def test_size_and_licence_are_said_before_a_download(monkeypatch: pytest.MonkeyP
     (line,) = extraction.announce_models(config, jobs)
     assert "X-CLIP B/32: 789 MB, licence: MIT" in line
     assert checked == ["dinov2", "xclip"]
+
+
+def test_with_a_container_a_download_is_announced_without_torch(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "torch", None)
+    config = config_with(mine={"published_models": MODELS}, container="cocon.sif")
+    (line,) = extraction.announce_models(config, [("download", "mine", "xclip")])
+    assert "licence: MIT" in line
 
 
 def test_without_a_network_no_job_starts(two_videos, monkeypatch: pytest.MonkeyPatch) -> None:
