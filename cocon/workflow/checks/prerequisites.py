@@ -10,8 +10,13 @@ from cocon.config.schema import Config, Hmdb51Dataset, MmposeParameters
 from cocon.config.under_snakemake import configfile_option
 from cocon.errors import AssetError, ConfigError
 from cocon.files import assets, weights
+from cocon.files.hub import model_files
+from cocon.installation import missing_package
 from cocon.registry.backends import BACKENDS, backend_named
+from cocon.registry.published_models import is_student
 from cocon.registry.rules import rule_named
+from cocon.registry.views import MOBILENET
+from cocon.student.runtime import untaught_file
 from cocon.workflow.checks.backend_check import is_checked
 from cocon.workflow.stages.extraction import backend_of, weights_of
 from cocon.workflow.stages.wildcards import rendering
@@ -85,8 +90,8 @@ def fetch_weights(config: Config, views: Sequence[tuple[str, str]]) -> None:
             ) from error
 
 
-def fetch_other_files(config: Config, jobs: Iterable[tuple[str, str, str]]) -> None:
-    """Download the demo's body model and the initial weights of encoders, if any of these jobs reads them."""
+def fetch_other_files(config: Config, jobs: Sequence[tuple[str, str, str]]) -> None:
+    """Download the demo's body model, the initial weights of encoders and MobileNet, if a job reads them."""
     renderers = {
         name + suffix for name in ("render", "render_pairs") for suffix in rendering(config).values()
     }
@@ -97,6 +102,33 @@ def fetch_other_files(config: Config, jobs: Iterable[tuple[str, str, str]]) -> N
             network = config.recipe_of(dataset).network.of(view)
             if network.weights != "random":
                 weights.fetch(network.encoder)
+    _fetch_student(config, jobs)
+
+
+def _fetch_student(config: Config, jobs: Sequence[tuple[str, str, str]]) -> None:
+    """Get MobileNet for the jobs that read its shards, which may have been extracted on another machine."""
+    downloading = {dataset for rule, dataset, view in jobs if (rule, view) == ("download", MOBILENET)}
+    rules = {
+        rule
+        for rule, dataset, view in jobs
+        if _runs_student(config, rule, dataset, view) and config.owner_of_shards(dataset) not in downloading
+    }
+    try:
+        if rules:
+            untaught_file()
+        if "teach" in rules:  # it converts the weights again, together with its head
+            model_files(MOBILENET)
+    except ModuleNotFoundError as error:
+        raise missing_package(error) or error from None
+
+
+def _runs_student(config: Config, rule: str, dataset: str, view: str) -> bool:
+    """Return whether a job needs MobileNet from the cache. A taught one is among the results."""
+    if rule == "model":
+        is_read = config.datasets[dataset].model_may_use(MOBILENET) and not config.teacher_of_student(dataset)
+    else:
+        is_read = rule == "teach" or (rule in ("features", "instants") and view == MOBILENET)
+    return is_read and is_student(config.published_views_of(dataset).get(MOBILENET, ""))
 
 
 def check_installed(config: Config, dataset: str, view: str) -> None:
