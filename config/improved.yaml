@@ -15,6 +15,7 @@ recipes:
       framing: persons                  # crops follow the persons, so that every view needs the poses
       pooling: temporal                 # features include their standard deviation and trend over time
     pretraining:
+      stage1: {learning_rate: 5.0e-3}
       stage2: {learning_rate: 5.0e-3}   # cmc_sync has no stage 1, and trains for the epochs of both stages
       optimiser: muon
       decoupled_weight_decay: true

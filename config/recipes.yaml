@@ -223,7 +223,7 @@ recipes:
         reference_fps: 30
     clip: {frames_per_block: 3, framing: persons, pooling: temporal}
     pretraining:
-      stage1: {steps: 4000, batch_size: 32}
+      stage1: {steps: 4000, batch_size: 32, learning_rate: 5.0e-3}
       stage2: {steps: 20000, batch_size: 32, learning_rate: 5.0e-3}
       optimiser: muon
       decoupled_weight_decay: true

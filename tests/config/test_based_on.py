@@ -50,6 +50,12 @@ def test_our_recipe_has_the_papers_frames_timing_networks_and_epochs(files: tupl
     assert [line for goal in goals for line in warnings_of_pretrain_on(config, goal)] == []
 
 
+def test_both_stages_have_one_learning_rate_so_that_losses_can_be_compared() -> None:
+    config = settings()
+    for recipe in (config.recipe_of("ucf101_improved"), *config.recipes.values()):
+        assert recipe.pretraining.stage1.learning_rate == recipe.pretraining.stage2.learning_rate
+
+
 def test_it_follows_the_folders_and_the_recipe_of_its_base_but_not_its_encoders() -> None:
     config = settings(
         datasets__ucf101={"videos": "/mine", "recipe": "r34_224", "encoders": "theirs"},

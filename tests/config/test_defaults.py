@@ -142,6 +142,13 @@ def test_our_recipe_frames_the_persons_unless_its_encoders_have_learned_otherwis
     assert load_settings().recipe_of("hmdb51").clip.framing == "centre"
 
 
+@pytest.mark.parametrize("recipe", ["improved", "large"])
+def test_a_finished_project_keeps_its_learning_rate_of_stage_1(recipe: str) -> None:
+    begin_with(RESULTS, "0.19.0")
+    config = load_settings(changes=merged(MINE, {"datasets": {"mine": {"recipe": recipe}}}))
+    assert kept_keys(config, "mine")["pretraining.stage1.learning_rate"] == (1e-3, 5e-3)
+
+
 @pytest.mark.parametrize("text", ["", "[", "release: new", "corrected_up_to: 1.0.0", "- 1"])
 def test_a_damaged_file_stops_only_its_data_set(text: str) -> None:
     RESULTS.mkdir(parents=True)
