@@ -9,7 +9,7 @@ It is a merge of three sides: the folders, the table, and the :mod:`known clips
   if it returns.
 * A layout that is undone gives its clips their labels, groups and held-out splits back.
 * A :mod:`group <cocon.datasets.grouping>` that has come to lie on both sides goes to one, unless the folders
-  or the user have chosen the split of any of its clips. So does a recording with a name such as ``rec1``.
+  or the user have chosen the split of any of its clips.
 * Otherwise a test clip is trained on only after the user has moved it into a training folder, or edited its
   split.
 
@@ -46,7 +46,6 @@ from cocon.datasets.own.new_clips import (
     groups_to_test,
     named_group,
     place_new_clips,
-    with_whole_recordings,
 )
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
@@ -386,7 +385,6 @@ class _Merge:
         for clip, assigned in zip(new, placed, strict=True):
             self._assign(clip, assigned)
         if self._has_one_split:
-            self._unite_recordings([clip for clip in clips if clip.rows and clip.roles != {UNUSED}])
             self._unite_groups([clip for clip in clips if clip.rows], new_paths)
 
     def _update_label(self, clip: _Clip, names: ClassNames) -> None:
@@ -444,23 +442,6 @@ class _Merge:
             "although its folder says otherwise"
         )
 
-    def _unite_recordings(self, clips: Sequence[_Clip]) -> None:
-        """Give one side to each divided recording, unless the user has named groups or roles."""
-        before = [clip.as_split_clip() for clip in clips]
-        are_guessed = all(
-            clip.has_dealt_split and not clip.place.group and member.group == clip.group
-            for clip, member in zip(clips, before, strict=True)
-        )
-        if not are_guessed or column_of_persons(self._columns):
-            return
-        moved = []
-        for clip, then, now in zip(clips, before, with_whole_recordings(self._folder, before), strict=True):
-            if now != then:
-                self._assign(clip, now)
-            if now.role != then.role:
-                moved.append(clip.file.video)
-        self._notice_moved(moved)
-
     def _unite_groups(self, clips: Sequence[_Clip], new_paths: Collection[str]) -> None:
         """Give one side to each group that only CoCon's own split divides."""
         if not any(clip.place.role is None and clip.split == TEST for clip in clips):
@@ -499,9 +480,6 @@ class _Merge:
                 clip.take_side(side)
                 if clip.file.video not in new_paths:
                     moved.append(clip.file.video)
-        self._notice_moved(moved)
-
-    def _notice_moved(self, moved: Sequence[str]) -> None:
         if moved:
             self.notices.append(
                 f"the split of {self._table} follows the groups, and changes for "

@@ -1,4 +1,4 @@
-"""Gives groups and splits, as a first run does, to the new clips of a folder and to divided recordings."""
+"""Gives the new clips of a folder their groups and splits as a first run does, and changes no other."""
 
 import math
 from collections import Counter, defaultdict
@@ -11,7 +11,6 @@ from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED
 from cocon.datasets.own.folder_table import MAX_COMPARED, TEST_ONE_IN, natural_key
 from cocon.datasets.own.levels import Place
-from cocon.datasets.own.recording_names import joined_by_names
 from cocon.files.videos import video_id
 
 
@@ -172,37 +171,6 @@ def _roles_of_groups(clips: Iterable[SplitClip]) -> dict[str, str]:
 def _is_left_out(clip: SplitClip) -> bool:
     """Return whether the user has left a clip out. One in an unused folder or without a label waits."""
     return not clip.role and bool(clip.label) and clip.place.role != UNUSED
-
-
-def with_whole_recordings(folder: Path, clips: Sequence[SplitClip]) -> list[SplitClip]:
-    """Return the clips, with one group and one role for each numbered recording that the split divides.
-
-    A recording is divided if it was nearly all of its class when its clips got their roles. It is trained on
-    if other groups can be tested in its place.
-    """
-    if len(clips) > MAX_COMPARED:
-        return list(clips)
-    paths = [folder / clip.file.video for clip in clips]
-    labels = [clip.label for clip in clips]
-    firsts = joined_by_names(paths, labels, [clip.group for clip in clips], needs_digit=True)
-    joined = [replace(clip, group=clips[first].group) for clip, first in zip(clips, firsts, strict=True)]
-    with_test = {clip.group for clip in joined if clip.role == TEST}
-    with_training = {clip.group for clip in joined if clip.role == TRAIN}
-    by_names = {now.group for clip, now in zip(clips, joined, strict=True) if clip.group != now.group}
-    divided = by_names & with_test & with_training
-    if not divided:
-        return list(clips)
-    classes = {clip.label for clip in joined if clip.group in divided}
-    others = {clip.group for clip in joined if clip.label in classes} - with_test
-    free = divided | others
-    undecided = [replace(clip, role=TRAIN) for clip in joined if clip.group in free]
-    settled = [clip for clip in joined if clip.group not in free]
-    tested = groups_to_test(undecided, undecided, settled, preferred=others)
-    roles = dict.fromkeys(divided, TRAIN) | dict.fromkeys(tested, TEST)
-    return [
-        _with_role(now, roles[now.group]) if now.group in roles else clip
-        for clip, now in zip(clips, joined, strict=True)
-    ]
 
 
 def groups_to_test(

@@ -143,32 +143,6 @@ def test_a_moved_clip_takes_the_group_that_its_folder_names_and_its_side() -> No
     assert not TableUpdate(SECTION).is_needed
 
 
-@pytest.mark.parametrize(
-    ("name", "splits"), [("rec1", {"train"}), ("rec3", {"train"}), ("sample", {"train", "test"})]
-)
-def test_a_divided_recording_goes_to_one_side_once_its_class_has_another(name: str, splits: set[str]) -> None:
-    """A word without a digit may be any prefix, and further clips must not dissolve the test."""
-
-    def splits_of_first(table: dict[str, tuple[str, str, str]]) -> set[str]:
-        return {split for clip, (_, split, _) in table.items() if name in clip}
-
-    before = first_run(f"{label}/{name}_{n}" for label in ("run", "walk") for n in range(8))
-    assert splits_of_first(before) == {"train", "test"}
-    add(*(f"{label}/rec2_{n}" for label in ("run", "walk") for n in range(3)))
-    after = run()
-    assert splits_of_first(after) == splits
-    assert len({(label, split) for label, split, _ in after.values()}) == 4, "each class is still tested"
-    assert not TableUpdate(SECTION).is_needed
-
-
-def test_a_group_of_the_user_ends_the_guessing_by_names() -> None:
-    before = first_run(f"{label}/rec1_{n}" for label in ("run", "walk") for n in range(8))
-    TABLE.write_text(TABLE.read_text().replace(",run/rec1_0", ",anna"))
-    add(*(f"{label}/rec2_{n}" for label in ("run", "walk") for n in range(3)))
-    after = run()
-    assert all(after[clip][1] == split for clip, (_, split, _) in before.items())
-
-
 def test_the_split_follows_the_persons_whom_folders_name_later() -> None:
     first_run()
     for name in TWO_CLASSES:
