@@ -52,7 +52,7 @@ def small_frames(path: Path, span: Span | None = None, count: int = _FRAMES) -> 
 
 def _colours_and_signature(path: Path) -> tuple[np.ndarray, np.ndarray]:
     """Return a video's colour histogram and its signature for finding copies."""
-    frames = small_frames(path)
+    frames = [] if signal_at(path) else small_frames(path)
     chosen = frames[:: math.ceil(len(frames) / _COLOUR_FRAMES) or 1]
     with contextlib.suppress(VideoError):
         # A long video may begin with a title.
@@ -68,7 +68,7 @@ def split_by_recordings(
 ) -> tuple[list[int], set[int]]:
     """Group videos by names and content, and choose whole groups to be tested.
 
-    Files of tracks or sensors show no scene, so only their names count, and none is chosen.
+    Files of tracks or sensors show no scene, so only their names count.
 
     Args:
         paths: the videos, sorted by name.
@@ -79,8 +79,6 @@ def split_by_recordings(
     Returns:
         For each video the number of the first one of its group, and the numbers of those to be tested.
     """
-    if signal_at(paths[0]):
-        return _joined_by_names(paths, labels, groups, copies=[]), set()
     contents = progress_of(
         map(_colours_and_signature, paths), len(paths), READING, min_step=_MIN_PROGRESS_STEP
     )

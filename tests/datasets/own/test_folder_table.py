@@ -110,6 +110,15 @@ def test_tracks_are_grouped_by_their_names_and_not_decoded(
     assert said in table.describe(Path("t.csv"))
 
 
+def test_the_smaller_recording_of_a_sensor_is_tested_whatever_its_name(tmp_path: Path) -> None:
+    stems = [*(f"rec1_{n}" for n in range(4)), *(f"rec2_{n}" for n in range(16))]
+    for label, stem in product(("sit", "walk"), stems):
+        put(tmp_path / f"{label}/{stem}.csv", label + stem)
+    with as_recordings(files_in(tmp_path, 25)):
+        rows = table_from_folder(tmp_path, by_content=True).rows
+    assert {(Path(row.video).name[:4], row.split) for row in rows} == {("rec1", "test"), ("rec2", "train")}
+
+
 def test_a_recording_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -> None:
     pairs = ["a/rec1", "a/rec2", "b/rec2", "b/rec3", "c/rec1", "c/rec3"]
     table = table_of(tmp_path, *(f"{pair}_{n}.mp4" for pair in pairs for n in range(4)), by_content=True)
