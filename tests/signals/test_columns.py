@@ -53,6 +53,7 @@ def test_velocities_beside_keypoints_are_left_out(read, derived: str) -> None:
         ("nose_x,nose_y,nose_p,gyro_x,gyro_y,gyro_z", {}, "nose"),
         ("nose_x,nose_y,nose_p,tail_x,tail_y,back_x (g),back_y (g)", {}, "nose tail"),
         ("nose_x,nose_y,gyro_x,gyro_y", {"nose_x": "keypoint"}, "nose"),
+        ("m1_x,m1_y,m2_x,m2_y,nose_x,nose_y,nose_p", {}, "m1 m2 nose"),
         ("nose_x,nose_y,nose_p,imu_x,imu_y,imu_p", {}, "nose imu"),
         ("nose_x,nose_y,nose_p,imu_x,imu_y", {"imu_x": "keypoint"}, "nose imu"),
         ("imu1_x,imu1_y,imu2_x,imu2_y", {"imu1_x": "keypoint"}, "imu1 imu2"),

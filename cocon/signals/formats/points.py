@@ -25,7 +25,9 @@ SENSORS = (
     r"(lin|user)?acc(el\w*)?|gyro?(scope)?|mag(n|net\w*)?|grav(ity)?|imu|vel(ocity)?|force|torque|moment"
     r"|rot(ation)?|ori(entation)?|attitude|quat(ernion)?|euler|ang(le|ular)?|omega|compass|axis|sensor"
 )
-_SENSOR = re.compile(rf"\b({SENSORS})\b|^([gmqvw]|raw|value)( \d+)?$")
+_SENSOR = re.compile(rf"\b({SENSORS})\b")
+#: Short names of sensors, which a point may have too, as m1 for a marker.
+_MAYBE_SENSOR = re.compile(r"([gmqvw]|raw|value)( \d+)?")
 _SENSOR_UNIT = re.compile(r"m?g|.*/s.*|dps|deg|rad|°|[uµμ]t|nm?", re.I)
 #: Vectors that trackers compute from their points.
 _DERIVED = re.compile(
@@ -98,6 +100,10 @@ def _group_axes(columns: Columns, measured: Sequence[int]) -> tuple[Points, list
 
 
 def _is_sensor(columns: Columns, part: str, axes: dict[str, int]) -> bool:
+    return _is_surely_sensor(columns, part, axes) or bool(_MAYBE_SENSOR.fullmatch(words(part)))
+
+
+def _is_surely_sensor(columns: Columns, part: str, axes: dict[str, int]) -> bool:
     units = [split_unit(columns.names[column])[1] for column in axes.values()]
     return bool(_SENSOR.search(words(part))) or any(map(_SENSOR_UNIT.fullmatch, units))
 
@@ -108,7 +114,7 @@ def _is_surely_point(columns: Columns, axes: dict[str, int]) -> bool:
 
 def _sensors_beside_points(columns: Columns, vectors: Points) -> set[tuple[str, str]]:
     """Return the vectors of sensors, if a body part shows that the table is one of keypoints."""
-    sensors = {key for key, axes in vectors.items() if _is_sensor(columns, key[1], axes)}
+    sensors = {key for key, axes in vectors.items() if _is_surely_sensor(columns, key[1], axes)}
     sure = {key for key, axes in vectors.items() if _is_surely_point(columns, axes)}
     has_body_part = any({"x", "y"} <= vectors[key].keys() for key in sure - sensors)
     return sensors - sure if has_body_part else set()
