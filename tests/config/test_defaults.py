@@ -103,6 +103,11 @@ def test_another_encoder_drops_our_layers_but_not_the_user_s(is_stored: bool) ->
         settings(network={"encoder": "r3d_18", "layers": [1, 1, 1, 1]})
 
 
+def test_a_view_that_keeps_our_encoder_keeps_our_layers() -> None:
+    network = {"encoder": "r3d_18", "views": {"flow": {"encoder": "resnet2d3d"}}}
+    assert settings(network=network).recipe_of("mine").network.of("flow").layers == (1, 1, 1, 1)
+
+
 @pytest.mark.parametrize("network", [{"encoder": "s3d"}, {"views": {"rgb": {"encoder": "s3d"}}}])
 @pytest.mark.parametrize("recipe", ["r34_224", "improved"])
 def test_another_encoder_drops_the_layers_of_a_view_and_of_a_base(recipe: str, network: Any) -> None:

@@ -185,7 +185,12 @@ def without_unread_shape(recipe: Any, given: Collection[str]) -> Any:
             key: value for key, value in section.items() if key not in unread or f"{where}.{key}" in given
         }
         if isinstance(views := kept.get("views"), Mapping):
-            kept["views"] = {view: pruned(views[view], f"{where}.views.{view}", encoder) for view in views}
+            # A view with an encoder of its own may read what the shared one does not.
+            dropped = {key: value for key, value in section.items() if key not in kept}
+            kept["views"] = {}
+            for view, own in views.items():
+                inherited = {**dropped, **own} if isinstance(own, Mapping) else own
+                kept["views"][view] = pruned(inherited, f"{where}.views.{view}", encoder)
         return kept
 
     if not isinstance(recipe, Mapping) or "network" not in recipe:
