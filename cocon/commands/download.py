@@ -9,9 +9,10 @@ models by their hashes; if you have moved the folder of one, run this command on
 The models see evenly spaced full frames of each segment of 2.4 s. X-CLIP is used without its transformer
 across frames and its prompt generator, and reads English texts of up to 75 tokens. V-JEPA 2's tokens are
 averaged with a weight that favours unusual ones, so the background counts little. For small persons, raise
-its extraction.published.video.size from 192 to 256 px, which takes about twice the time. It runs in bfloat16
-if the processor has AMX. In int8, the first layers stay in float32, because rounding spoils the features of
-plain backgrounds. MobileNet always runs on the CPU in float32, and its shards hold frames.
+its extraction.published.video.size from 192 to 256 px, which takes about twice the time. On a CPU, it runs in
+int8; with AMX in bfloat16, and on ARM in float32. In int8, the first layers stay in float32, because rounding
+spoils the features of plain backgrounds. MobileNet always runs on the CPU in float32, and its shards hold
+frames.
 """
 
 import argparse

@@ -2,6 +2,9 @@
 
 Source: Rai et al. 2021, arXiv 2104.14764; the pooling follows the authors' public code.
 
+If the instances lie within ε of a common mean, both L_sync and the gain of L_sim shrink with ε², so while two
+views disagree, the loss rewards a smaller ε. Centring removes that reward.
+
 Centring subtracts the mean of all clips of the batch that have the view, also on several GPUs and with
 gradient caching.
 """

@@ -1,4 +1,9 @@
-"""The time step that the events of a table need."""
+"""The time step that the events of a table need.
+
+The step is finer than 0.2 s if a class has three or more training events and most of them are points. It is
+also finer if many events of a class, or many pauses between them, last under about 0.4 s. Many means a
+quarter, and at least three.
+"""
 
 import contextlib
 import math
