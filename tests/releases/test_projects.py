@@ -272,6 +272,7 @@ def test_the_first_run_stops_if_it_lacks_the_file_that_no_run_has_noted(
     assert "would stop" not in said
 
 
+@pytest.mark.thorough
 def test_the_framing_that_follows_from_the_model_views_shows_no_lost_file(
     project: Callable[[str], Project],
 ) -> None:

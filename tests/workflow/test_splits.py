@@ -150,7 +150,7 @@ def test_one_split_more(each: Workflow) -> None:
     assert after(each, rows, f"{COLUMNS},split_3") == ONE_SPLIT
 
 
-@pytest.mark.parametrize("use_unlabelled", [False, True])
+@pytest.mark.parametrize("use_unlabelled", [pytest.param(False, marks=pytest.mark.thorough), True])
 def test_a_second_split_evaluates_the_first_again_but_keeps_its_encoders(
     tmp_path: Path, use_unlabelled: bool
 ) -> None:
