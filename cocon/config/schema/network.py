@@ -188,8 +188,8 @@ def without_unread_shape(recipe: Any, given: Collection[str]) -> Any:
             # A view with an encoder of its own may read what the shared one does not.
             dropped = {key: value for key, value in section.items() if key not in kept}
             kept["views"] = {}
-            for view, own in views.items():
-                inherited = {**dropped, **own} if isinstance(own, Mapping) else own
+            for view, overrides in views.items():
+                inherited = {**dropped, **overrides} if isinstance(overrides, Mapping) else overrides
                 kept["views"][view] = pruned(inherited, f"{where}.views.{view}", encoder)
         return kept
 

@@ -105,7 +105,7 @@ class _Clip:
 
     @property
     def last_time_here(self) -> PreviousLocation | None:
-        """What was known about it when it last lay in today's folders, if it has just returned to them."""
+        """The record of its last stay in today's folders, if it has just returned to them."""
         if self.place == self.known.place:
             return None
         return next((earlier for earlier in self.known.earlier if earlier.place == self.place), None)

@@ -87,7 +87,7 @@ def split_by_recordings(
     copies = [(int(a), int(b)) for a, b, _ in find_copies(decoded, decoded)]
     roots = _joined_by_names(paths, labels, groups, copies)
     roots, tested = split_by_scenes(np.stack(histograms), labels, roots, share)
-    return _connected_components(len(paths), _links_by_key(roots)), tested
+    return connected([root] for root in roots), tested
 
 
 def _joined_by_names(
@@ -129,9 +129,9 @@ def _recording_names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[l
         yield ["" if (name, label) in ignored else name for name, label in zip(names, labels, strict=True)]
 
 
-def _links_by_key(keys: Sequence[str | int]) -> list[tuple[int, int]]:
+def _links_by_key(keys: Sequence[str]) -> list[tuple[int, int]]:
     """Return index pairs that link each video to the first with the same key, unless that is empty."""
-    first: dict[str | int, int] = {}
+    first: dict[str, int] = {}
     return [(first.setdefault(key, video), video) for video, key in enumerate(keys) if key != ""]
 
 
