@@ -16,7 +16,7 @@ from benchmarks.on_gpu import shards
 from benchmarks.on_gpu.rows import Measurement, Row, Task, calls_per_second, forget_peak, peak_mb
 from benchmarks.on_gpu.steps import SMALL, SMALL_CLIP
 from benchmarks.train_step import NETWORK, SEED, clip_of
-from cocon.data.clips import crop_size
+from cocon.data.cropping import crop_size
 from cocon.features.clips.encode import encode_videos
 from cocon.machine.host import available_cores
 from cocon.models.network import ViewNetwork

@@ -1,29 +1,29 @@
 """Cuts clips out of the videos in shards: the same frames in all views, and a crop of each."""
 
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple, cast
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import numpy as np
 import torch
 from torch import Tensor
-from torch.utils.data import Dataset
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data.cropping import Crop, crop_at
-from cocon.data.cropping import centre_crop as centre_crop
-from cocon.data.cropping import check_crop as check_crop
-from cocon.data.cropping import crop_size as crop_size
-from cocon.data.cropping import resized_crop_at as resized_crop_at
-from cocon.data.cropping import scaled as scaled
-from cocon.data.order import recording_names
-from cocon.data.reader import ClipReader as ClipReader
-from cocon.data.reader import FrameCache as FrameCache
-from cocon.data.reader import read_windows as read_windows
+from cocon.data.cropping import Crop, centre_crop, crop_at, crop_size, resized_crop_at
+from cocon.data.cutouts import Cutout, Frames, best_crop
+from cocon.data.framing import stretched_vectors
+from cocon.data.loader import CutClips, clip_bytes
+from cocon.data.order import Key, recording_names
+from cocon.data.reader import ClipReader
 from cocon.data.substitute import substitute
-from cocon.data.windows import are_uneven, frames_at, lie_apart, middles_of, nearest_frames, places_of
-from cocon.data.windows import clip_frames as clip_frames
-from cocon.data.windows import eval_windows as eval_windows
-from cocon.data.windows import stride_of as stride_of
+from cocon.data.windows import (
+    are_uneven,
+    clip_frames,
+    frames_at,
+    lie_apart,
+    middles_of,
+    nearest_frames,
+    places_of,
+)
 from cocon.errors import ShardError
 from cocon.registry.views import by_origin, view_named
 from cocon.shards import ShardSet
@@ -32,36 +32,6 @@ from cocon.shards.ranges import range_of
 if TYPE_CHECKING:  # a training on videos loads no reader of tracks or sensors
     from cocon.data.observed import ObservedClips
     from cocon.data.signal_clips import SignalClips
-
-#: Identifies a clip in a data set by the epoch and the clip's number.
-Key = tuple[int, int]
-
-
-def rescale_vectors(frames_THWC: np.ndarray, view: str, crop: Crop, size: int) -> np.ndarray:
-    """Stretch a crop's stored flow vectors by the same factors as its picture.
-
-    Args:
-        frames_THWC: the ``uint8`` crop, already resized.
-        view: name of the view.
-        crop: the rectangle before resizing.
-        size: the side after resizing, px.
-    """
-    factors = np.array([size / crop.width, size / crop.height], np.float32)
-    zero = view_named(view).zero
-    values = (frames_THWC.astype(np.float32) - zero) * factors + zero
-    return values.round().clip(0, 255).astype(np.uint8)
-
-
-def best_crop(frames_THWC: np.ndarray, view: str, crops: list[Crop]) -> Crop:
-    """Return the crop with the most content per pixel (the first among equals), for mostly empty views.
-
-    Content is |flow| or intensity, averaged over the clip.
-    """
-    if zero := view_named(view).zero:
-        frames_THWC = np.maximum(frames_THWC, zero) - np.minimum(frames_THWC, zero)
-    total_HW = frames_THWC.sum(axis=0, dtype=np.uint32).sum(axis=-1)
-    content_1HW = total_HW[None] / np.float64(frames_THWC[:, 0, 0].size)
-    return crops[int(np.argmax([crop.of(content_1HW).mean() for crop in crops]))]
 
 
 class Clips(NamedTuple):
@@ -96,7 +66,7 @@ def joined_without_views(batches: Sequence[Clips]) -> Clips:
     )
 
 
-class ClipDataset(Dataset[Clips]):
+class ClipDataset(CutClips[Clips]):
     """Random clips of videos; every view shows the same moments of the video.
 
     An item's key is (epoch, number of the clip), where the clips of the first video come first. All
@@ -110,7 +80,7 @@ class ClipDataset(Dataset[Clips]):
         augmentation: how crops are drawn; None takes the middle of the video, in time and in space.
             Several clips of a video are then spaced evenly in time.
         seed: seed of sampling.
-        cache_bytes: memory for decoded frames, see :class:`FrameCache`.
+        cache_bytes: memory for decoded frames, see :class:`~cocon.data.reader.FrameCache`.
         per_video: clips of a video and epoch.
         observed: tracks and sensors of the same recordings; with them, ``shards`` may be empty.
 
@@ -165,7 +135,17 @@ class ClipDataset(Dataset[Clips]):
         """Return the number of videos, not of clips."""
         return len(self.video_ids)
 
-    def __getitem__(self, key: Key) -> Clips:
+    @property
+    def item_bytes(self) -> int:
+        """The most bytes that the crops of a clip take on their way to the device."""
+        resized = self.augmentation.resized_crop if self.augmentation else ()
+        return sum(
+            clip_bytes(self.clip, frames, view_named(view).like in resized)
+            for view, frames in self.shards.items()
+        )
+
+    def read(self, key: Key) -> Clips:
+        """Return a clip, with a :class:`~cocon.data.cutouts.Cutout` for each view that has pictures."""
         epoch, number = key
         video_number, part = divmod(number, self.per_video)
         video_id = self.video_ids[video_number]
@@ -177,7 +157,7 @@ class ClipDataset(Dataset[Clips]):
         apart, uneven = self._origins_by_time(video_id)
         common = self._common_frames(video_id, apart) or range(length)
         indices = common.start + clip_frames(len(common), self.clip, generator, middle_of_part)
-        views: dict[str, Tensor] = {}
+        views: dict[str, Any] = {}
         for origin in self._first_shards:
             if origin in apart or origin in uneven:
                 places_T = self._places_in(origin, video_id, indices, is_stretched=origin not in apart)
@@ -253,7 +233,7 @@ class ClipDataset(Dataset[Clips]):
         places_T: np.ndarray,
         generator: np.random.Generator | None,
         is_uneven: bool,
-    ) -> dict[str, Tensor]:
+    ) -> Mapping[str, Tensor | Cutout]:
         """Read a clip in the views that come from one of the video's files."""
         shards = self._first_shards[origin]
         if origin and not shards.has(video_id):
@@ -277,24 +257,24 @@ class ClipDataset(Dataset[Clips]):
 
     def _pictures(
         self, reader: ClipReader, video_id: str, indices: np.ndarray, generator: np.random.Generator | None
-    ) -> dict[str, Tensor]:
-        """Read and crop these frames in every view of a reader, ``uint8`` (T, C, crop, crop)."""
+    ) -> dict[str, Cutout]:
+        """Read these frames in every view of a reader, and choose their crops."""
         is_random = generator is not None
         shared = generator.random(4) if generator is not None else np.zeros(4)
         views = {}
-        for view, (frames_FHWC, rows) in reader.read(video_id, indices, slack=is_random).items():
+        for view, (frames, rows) in reader.read(video_id, indices, slack=is_random).items():
             size = crop_size(self.clip, view)
-            crop = self._crop(frames_FHWC, rows, view, generator, shared)
-            part_THWC = scaled(crop.of(frames_FHWC)[rows], size)
-            if view_named(view).content == "vectors" and (crop.height, crop.width) != (size, size):
-                part_THWC = rescale_vectors(part_THWC, view, crop, size)
-            # The channels stay last in memory, as stored; collation keeps that.
-            views[view] = torch.from_numpy(np.ascontiguousarray(part_THWC)).permute(0, 3, 1, 2)
+            crop = self._crop(frames, rows, view, generator, shared)
+            cutout = Cutout(frames, rows, crop, size)
+            if view_named(view).content == "vectors" and cutout.is_scaled:  # they stretch with their picture
+                factors_2 = np.array([size / crop.width, size / crop.height], np.float32)
+                cutout = Cutout.whole(stretched_vectors(cutout.pixels(), view, factors_2))
+            views[view] = cutout
         return views
 
     def _crop(
         self,
-        frames_FHWC: np.ndarray,
+        frames: Frames,
         rows: np.ndarray,
         view: str,
         generator: np.random.Generator | None,
@@ -305,7 +285,7 @@ class ClipDataset(Dataset[Clips]):
         A random crop follows from four numbers in [0, 1): vertical and horizontal position, area and
         aspect. ``shared`` has the four that all views use with ``shared_crop``.
         """
-        height, width = frames_FHWC.shape[1:3]
+        height, width = frames.shape[1:3]
         size = crop_size(self.clip, view)
         if generator is None or self.augmentation is None:
             return centre_crop(height, width, size)
@@ -322,4 +302,4 @@ class ClipDataset(Dataset[Clips]):
             return crop_from(shared)
         candidates = settings.crop_candidates if view_named(view).sparse else 1
         crops = [crop_from(numbers) for numbers in generator.random((candidates, 4))]
-        return best_crop(frames_FHWC[rows], view, crops) if candidates > 1 else crops[0]
+        return best_crop(frames, rows, view, crops) if candidates > 1 else crops[0]

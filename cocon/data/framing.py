@@ -5,16 +5,17 @@ All views of a clip get the same box, and it stands still during the clip, so th
 
 import math
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
 import cv2
 import numpy as np
 
+from cocon.data.cutouts import Keypoints
 from cocon.errors import ShardError
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
-from cocon.shards.codecs import render_heatmaps
 
 #: side of the box, as a multiple of the longer side of what the keypoints or the masks cover
 _MARGIN = 1.4
@@ -229,25 +230,31 @@ def cut_frames(
     if view_named(view).content != "vectors":
         return squares_THWC
     zoom_2 = np.float32(min(height, width) / zoom) / np.array([columns, rows], np.float32)
+    return stretched_vectors(squares_THWC, view, zoom_2, lowest=1)
+
+
+def stretched_vectors(
+    frames_THW2: np.ndarray, view: str, factors_2: np.ndarray, lowest: int = 0
+) -> np.ndarray:
+    """Multiply stored ``uint8`` flow by ``float32`` factors for u and v; no byte gets below ``lowest``."""
     zero = view_named(view).zero
     levels_L11 = np.arange(256, dtype=np.float32).reshape(-1, 1, 1)
-    zoomed_L12 = ((levels_L11 - zero) * zoom_2 + zero).round().clip(1, 255).astype(np.uint8)
-    return cv2.LUT(squares_THWC.reshape(-1, side, channels), zoomed_L12).reshape(squares_THWC.shape)
+    stretched_L12 = ((levels_L11 - zero) * factors_2 + zero).round().clip(lowest, 255).astype(np.uint8)
+    return cv2.LUT(frames_THW2.reshape(-1, *frames_THW2.shape[2:]), stretched_L12).reshape(frames_THW2.shape)
 
 
-def draw_keypoints(shards: ShardSet, video_id: str, indices: np.ndarray, box: Box, side: int) -> np.ndarray:
-    """Render the keypoints in a box as heatmaps, ``uint8`` (T, side, side, 17).
-
-    They are rendered at the final size, so they stay sharp however small the box is.
+def keypoints_in(shards: ShardSet, video_id: str, indices: np.ndarray, box: Box, side: int) -> Keypoints:
+    """Return the keypoints in a box. Their heatmaps get the final size, so they stay sharp in a small box.
 
     Args:
         shards: the shards of the pose view.
         video_id: the video.
-        indices: the T frame numbers.
-        box: the part of the frame to render.
-        side: side of the result, px.
+        indices: the frame numbers.
+        box: the part of the frame.
+        side: side of the heatmaps, px.
     """
-    keypoints = shards.keypoints(video_id, indices)
-    points_NJ3 = (np.concatenate(keypoints) - [box.left, box.top, 0]) / [box.width, box.height, 1]
-    sigma = shards.of_video(video_id).parameters["sigma"]
-    return render_heatmaps(points_NJ3.astype(np.float32), list(map(len, keypoints)), side, side, sigma)
+    stored = Keypoints.of_frames(
+        shards.keypoints(video_id, indices), side, side, shards.of_video(video_id).sigma()
+    )
+    points_FPJ3 = (stored.points_FPJ3 - [box.left, box.top, 0]) / [box.width, box.height, 1]
+    return replace(stored, points_FPJ3=points_FPJ3.astype(np.float32))

@@ -1,163 +1,122 @@
-"""Groups clips into batches, alike in every process, and loads them in workers."""
+"""Loads batches of clips onto a device, for pretraining, fine-tuning and features alike.
+
+Workers only read and decode; :mod:`cocon.data.transfer` has the way from there.
+"""
 
 import contextlib
 import functools
+import itertools
 import logging
 import os
 import re
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 
-import numpy as np
 import torch
 from torch import Tensor
-from torch.utils.data import DataLoader, Dataset, Sampler, default_collate, default_convert, get_worker_info
+from torch.utils.data import DataLoader, Dataset
+from torch.utils.data._utils.collate import collate, default_collate_fn_map
 
 from cocon import system
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
-from cocon.data.clips import Key, crop_size
-from cocon.data.order import RecordingRuns
-from cocon.data.training_videos import steps_per_epoch as steps_per_epoch
+from cocon.data.cropping import crop_size
+from cocon.data.cutouts import Cutout, Keypoints
+from cocon.data.order import Key
+from cocon.data.transfer import LARGEST_CROP, Buffers, Packed, Packer, unpacked
 from cocon.errors import CoConError
-from cocon.registry.encoders import TCN_STEPS
 from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
+from cocon.shards import ShardSet
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
 _SHARED_MEMORY = Path("/dev/shm")
 _PREFETCHED = 2  # batches per worker
-#: Default limit on the workers of a process; this many load clips faster than an H100 trains on them.
+#: buffers beside those of the workers: one has just arrived, and a GPU may still read the one before
+_ARRIVED = 2
+#: Default limit on the workers of a process; this many load clips faster than an H200 trains on them.
 MOST_WORKERS = 16
 _OUT_OF_SHARED_MEMORY = re.compile(r"shared memory|Bus error|No space left|</torch_\w+>")
 _DEAD_WORKER = re.compile(r"DataLoader worker \(pid\(?s?\)? [\d, ]+\)(.*)")
+_CPU = torch.device("cpu")
 
 ItemT = TypeVar("ItemT")
-
-
-@dataclass
-class EpochBatches(Sampler[list[Key]]):
-    """Batches of keys for :class:`~cocon.data.clips.ClipDataset`, a new random order in every epoch.
-
-    Process r of W takes the r-th part of every batch of W * ``batch_size`` clips, so that W processes see
-    what one process with batches of that size would see. The remainder is dropped for this epoch.
-
-    With n clips per video an epoch has as many batches and clips as with one, of an n-th of the videos: n
-    epochs in a row show every video once.
-
-    Args:
-        videos: number of videos.
-        batch_size: clips per process.
-        seed: seed of the order.
-        rank: number of this process.
-        size: number of processes.
-        per_video: clips of a video in a batch, one after another; ``batch_size`` is a multiple of it.
-        runs: keeps videos of the same recording together; None: their order is entirely random.
-
-    Attributes:
-        epoch: which epoch to iterate over.
-        first: batches to skip, because an interrupted run has already used them.
-        steps: batches per epoch.
-
-    Raises:
-        DatasetError: when there are too few videos for one batch.
-    """
-
-    videos: int
-    batch_size: int
-    seed: int
-    rank: int = 0
-    size: int = 1
-    per_video: int = 1
-    runs: RecordingRuns | None = None
-
-    def __post_init__(self) -> None:
-        self.epoch = 0
-        self.first = 0
-        self.steps = steps_per_epoch(self.videos, self.batch_size, size=self.size)
-
-    def __len__(self) -> int:
-        return self.steps - self.first
-
-    def __iter__(self) -> Iterator[list[Key]]:
-        pass_number, part = divmod(self.epoch, self.per_video)
-        generator = np.random.default_rng([self.seed, pass_number])
-        order_V = generator.permutation(self.videos)
-        if self.runs:
-            order_V = self.runs.arrange(order_V, generator)
-        videos_per_batch = self.batch_size // self.per_video
-        for step in range(part * self.steps + self.first, (part + 1) * self.steps):
-            begin = (step * self.size + self.rank) * videos_per_batch
-            yield _keys(self.epoch, order_V[begin : begin + videos_per_batch].tolist(), self.per_video)
-
-
-def _keys(epoch: int, numbers: Iterable[int], per_video: int) -> list[Key]:
-    """Return the keys of these videos' clips, with the clips of each video next to each other."""
-    return [(epoch, number * per_video + part) for number in numbers for part in range(per_video)]
-
-
-def fixed_batches(
-    videos: int, batch_size: int, *, rank: int = 0, size: int = 1, per_video: int = 1
-) -> list[list[Key]]:
-    """Return this process's validation batches, which are always the same and keep the videos' order.
-
-    A last, smaller batch is left out (the loss depends on the number of candidates), unless it is the only
-    one: then every process takes an equal share of it. When there are fewer videos than processes, every
-    process takes all of them, and each has to compute the loss separately.
-
-    Args:
-        videos: number of videos.
-        batch_size: clips per process.
-        rank: number of this process.
-        size: number of processes.
-        per_video: clips of each video.
-    """
-    if videos < size:
-        rank = 0
-        size = 1
-    videos_per_batch = min(batch_size // per_video, videos // size)
-    count = videos // (videos_per_batch * size)
-    starts = [(step * size + rank) * videos_per_batch for step in range(count)]
-    return [_keys(0, range(begin, begin + videos_per_batch), per_video) for begin in starts]
 
 
 class WorkerError(CoConError):
     """A data worker ran out of memory or died."""
 
 
+class CutClips(Dataset[ItemT], ABC):
+    """A data set whose pictures a :class:`Loader` gets as cutouts, and all others as tensors."""
+
+    @property
+    @abstractmethod
+    def item_bytes(self) -> int:
+        """The most bytes that the crops of an item take, see :func:`clip_bytes`."""
+
+    @abstractmethod
+    def read(self, key: Key) -> ItemT:
+        """Return an item with a :class:`~cocon.data.cutouts.Cutout` in the place of each clip."""
+
+    def __getitem__(self, key: Key) -> ItemT:
+        """Return an item whose clips are ``uint8`` (T, C, crop, crop), channels last in memory."""
+        item: ItemT = _replaced(self.read(key), Cutout, _as_tensor)
+        return item
+
+    def __getitems__(self, keys: Sequence[Key]) -> Iterator[ItemT]:
+        """Read the items of a batch one by one, so that only the frames of one are in memory."""
+        return map(self.read, keys)
+
+
+def _as_tensor(cutout: Cutout) -> Tensor:
+    return torch.from_numpy(cutout.pixels()).contiguous().permute(0, 3, 1, 2)
+
+
 class Loader(Generic[ItemT]):
-    """Loads the items of a data set for given keys in worker processes, in order.
+    """Loads batches in worker processes, in order. Their cutouts arrive on the device, as ``uint8`` clips.
 
     Args:
-        dataset: the data set.
-        batches: lists of keys, one collated batch each; None: single items, arrays as tensors.
+        dataset: the data set. Its method ``__getitems__``, if it has one, reads the items of a batch.
+        batches: the keys of each batch.
+        batch_bytes: the most bytes that the cutouts of a batch take.
+        device: where the clips go. Other tensors stay on the host.
         workers: processes that load; 0: this one.
-        pin: put batches into pinned memory.
+        pin: lock the pages of the batches, so that a GPU copies one while it computes another.
         once: the batches are loaded once: the workers end with them.
+
+    Raises:
+        WorkerError: there is too little shared memory.
     """
 
     def __init__(
         self,
         dataset: Dataset[ItemT],
-        batches: Iterable[list[Key]] | None = None,
+        batches: Iterable[Sequence[Any]],
+        batch_bytes: int = 0,
+        device: torch.device = _CPU,
         *,
         workers: int = 0,
         pin: bool = False,
         once: bool = False,
     ) -> None:
-        collate = default_convert if batches is None else default_collate
-        batching: dict[str, Any] = {"batch_size": None} if batches is None else {"batch_sampler": batches}
+        memory_NX = torch.empty(_PREFETCHED * workers + _ARRIVED, batch_bytes, dtype=torch.uint8)
+        if workers:
+            with workers_watched():
+                memory_NX.share_memory_()
+        self._pin = pin and device.type == "cuda"
+        self._buffers = Buffers(memory_NX, device)
         self._loader: DataLoader[Any] = DataLoader(
-            _ErrorsAsItems(dataset),
-            **batching,
-            collate_fn=functools.partial(_collated, collate),
+            _Packing(dataset, memory_NX),
+            batch_size=None,
+            sampler=_Requests(batches, self._buffers),
+            collate_fn=_unchanged,
             num_workers=workers,
-            persistent_workers=workers > 0 and batches is not None and not once,
+            persistent_workers=workers > 0 and not once,
             prefetch_factor=_PREFETCHED if workers else None,
-            pin_memory=pin,
             # Workers end when their parent dies. With forkserver, the default of Python 3.14, that parent
             # would be the server, which outlives a killed training.
             multiprocessing_context="fork" if workers and system.CAN_FORK else None,
@@ -165,17 +124,94 @@ class Loader(Generic[ItemT]):
         )
 
     def __iter__(self) -> Iterator[ItemT]:
-        """Yield the batches or items.
+        """Yield the batches, in which every tensor has a leading axis B.
 
         Raises:
             WorkerError: a worker ran out of shared memory or died.
             CoConError: errors of the data set, unchanged from a worker.
         """
         with workers_watched():
-            for batch in self._loader:
+            batches = iter(self._loader)
+            if self._pin:
+                self._buffers.pin()  # only now, since a fork need not inherit pinned memory
+            for batch in batches:
                 if isinstance(batch, CoConError):
                     raise batch
-                yield batch
+                yield self._collated(batch)
+
+    def _collated(self, batch: "_PackedBatch") -> Any:
+        bytes_X = self._buffers.send(batch.buffer, batch.used)
+
+        def stacked(clips: Sequence[Packed | Keypoints], **_: object) -> Tensor:
+            return unpacked(clips, bytes_X)
+
+        by_type: dict[Any, Callable[..., Any]] = default_collate_fn_map | {
+            Packed: stacked,
+            Keypoints: stacked,
+        }
+        collated = collate(batch.items, collate_fn_map=by_type)
+        return _replaced(collated, Tensor, _pinned) if self._pin else collated
+
+
+def _pinned(x: Tensor) -> Tensor:
+    return x if x.is_cuda else x.pin_memory()
+
+
+class _Requests:
+    """The keys of each batch, with the number of the buffer that it is written to. They take turns."""
+
+    def __init__(self, batches: Iterable[Sequence[Any]], buffers: Buffers) -> None:
+        self._batches = batches
+        self._buffers = buffers
+
+    def __iter__(self) -> Iterator[tuple[Sequence[Any], int]]:
+        for keys, buffer in zip(self._batches, itertools.cycle(range(len(self._buffers)))):
+            self._buffers.wait_for(buffer)
+            yield keys, buffer
+
+
+class _PackedBatch(NamedTuple):
+    """The items of a batch, without their crops, which are the first ``used`` bytes of a buffer."""
+
+    items: list[Any]
+    buffer: int
+    used: int
+
+
+class _Packing(Dataset[_PackedBatch | CoConError]):
+    """The work of a worker. It returns errors, since PyTorch would turn their messages into tracebacks."""
+
+    def __init__(self, dataset: Dataset[Any], memory_NX: Tensor) -> None:
+        self._dataset = dataset
+        self._memory_NX = memory_NX
+
+    def __getitem__(self, request: tuple[Sequence[Any], int]) -> _PackedBatch | CoConError:
+        keys, buffer = request
+        packer = Packer(self._memory_NX[buffer])
+        read = getattr(self._dataset, "__getitems__", functools.partial(map, self._dataset.__getitem__))
+        try:
+            items = [_replaced(item, Cutout, packer.pack) for item in read(keys)]
+        except CoConError as error:
+            return error
+        # Arrays take the pipe. Each tensor would get a file of shared memory.
+        return _PackedBatch(_replaced(items, Tensor, Tensor.numpy), buffer, packer.used)
+
+
+def _unchanged(batch: ItemT) -> ItemT:
+    return batch
+
+
+def _replaced(value: Any, kind: type, function: Callable[[Any], Any]) -> Any:
+    """Apply a function to all objects of a kind, within dictionaries, lists and named tuples."""
+    if isinstance(value, kind):
+        return function(value)
+    if isinstance(value, dict):
+        return {key: _replaced(part, kind, function) for key, part in value.items()}
+    if isinstance(value, list):
+        return [_replaced(part, kind, function) for part in value]
+    if hasattr(value, "_make"):
+        return value._make(_replaced(part, kind, function) for part in value)
+    return value
 
 
 @contextlib.contextmanager
@@ -199,7 +235,7 @@ def workers_watched() -> Iterator[None]:
 
 
 def number_of_workers(
-    wanted: Workers, device: torch.device, item_bytes: int, *, at_most: bool = False
+    wanted: Workers, device: torch.device, batch_bytes: int, *, at_most: bool = False
 ) -> int:
     """Return how many worker processes should load data for a process that computes on a device.
 
@@ -209,7 +245,7 @@ def number_of_workers(
     Args:
         wanted: the configured number, or ``auto``.
         device: where the process computes.
-        item_bytes: size of what a worker loads at a time.
+        batch_bytes: the size of a loader's buffer.
         at_most: whether fewer workers than wanted are acceptable.
 
     Raises:
@@ -220,32 +256,36 @@ def number_of_workers(
     workers = automatic if wanted == "auto" else wanted
     if not workers or not _SHARED_MEMORY.is_dir():
         return workers
-    bytes_per_worker = item_bytes * _PREFETCHED * int(os.environ.get("LOCAL_WORLD_SIZE", "1"))
+    buffer_bytes = batch_bytes * int(os.environ.get("LOCAL_WORLD_SIZE", "1"))
+    needed = (_PREFETCHED * workers + _ARRIVED) * buffer_bytes
     status = os.statvfs(_SHARED_MEMORY)
     free = status.f_bavail * status.f_frsize
-    if workers * bytes_per_worker <= free:
+    if needed <= free:
         return workers
     message = (
-        f"{workers} workers load up to {workers * bytes_per_worker / 2**20:.0f} MiB in advance, "
+        f"{workers} workers load up to {needed / 2**20:.0f} MiB in advance, "
         f"and {_SHARED_MEMORY} has {free / 2**20:.0f} MiB free"
     )
     if wanted != "auto" and not at_most:
         raise _shared_memory_error(message)
-    fitting = int(free // bytes_per_worker)
+    fitting = max(0, (free // buffer_bytes - _ARRIVED) // _PREFETCHED)
     log.warning("%s; %d are used. A container can have more (docker run --shm-size=8g)", message, fitting)
     return fitting
 
 
-def clip_bytes(clip: Clip, views: Iterable[str]) -> int:
-    """Return the bytes of a loaded clip or window of these views."""
-    total = 0
-    for view in map(view_named, views):
-        if view.is_observed:
-            bytes_per_channel = 2 * clip.blocks * TCN_STEPS  # float16
-        else:
-            bytes_per_channel = clip.frames * crop_size(clip, view.name) ** 2
-        total += view.channels * bytes_per_channel
-    return total
+def clip_bytes(clip: Clip, shards: ShardSet, is_resized: bool = False) -> int:
+    """Return the most bytes that a clip of a view takes in a loader's buffer.
+
+    Args:
+        clip: frames and crop sizes.
+        shards: those of the view.
+        is_resized: whether its crops may have another size than the encoder sees.
+    """
+    view = view_named(shards.view)
+    if not view.is_picture or (not is_resized and all(shard.codec == "keypoints" for shard in shards.shards)):
+        return 0
+    final_bytes = clip.frames * crop_size(clip, view.name) ** 2 * view.channels
+    return LARGEST_CROP * final_bytes if is_resized else final_bytes
 
 
 def _shared_memory_error(message: str) -> WorkerError:
@@ -259,42 +299,3 @@ def _init_worker(level: int, number: int) -> None:
     messages.set_up(level)
     load_plugins()
     log.debug("worker %d is process %d", number, os.getpid())
-
-
-class _ErrorsAsItems(Dataset[Any]):
-    """A data set that returns its errors; PyTorch would turn their messages into tracebacks."""
-
-    def __init__(self, dataset: Dataset[Any]) -> None:
-        self.dataset = dataset
-
-    def __len__(self) -> int:
-        return len(self.dataset)  # type: ignore[arg-type]
-
-    def __getitem__(self, key: Any) -> Any:
-        try:
-            return self.dataset[key]
-        except CoConError as error:
-            return error
-
-
-def _collated(collate: Callable[[Any], Any], items: Any) -> Any:
-    """Collate, unless an item failed, and move the result into shared memory.
-
-    PyTorch would move it in a thread whose errors are lost, and the run would hang.
-    """
-    for item in items if isinstance(items, list) else [items]:
-        if isinstance(item, CoConError):
-            return item
-    batch = collate(items)
-    if get_worker_info() is not None:
-        _share(batch)
-    return batch
-
-
-def _share(value: Any) -> None:
-    """Move all tensors of a nested batch into shared memory."""
-    if isinstance(value, Tensor) and not value.is_shared():
-        value.share_memory_()
-    elif isinstance(value, dict | list | tuple):
-        for item in value.values() if isinstance(value, dict) else value:
-            _share(item)

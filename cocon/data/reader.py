@@ -1,13 +1,15 @@
 """Reads the frames of clips from shards. Needs no torch."""
 
 import sys
-from typing import TYPE_CHECKING, cast
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
 from cocon.config.schema import Clip
-from cocon.data.cropping import centre_crop, crop_at, crop_size, scaled
-from cocon.data.framing import Box, box_of_clip, cut_frames, draw_keypoints, zoom_of
+from cocon.data.cropping import centre_crop, crop_at, crop_size
+from cocon.data.cutouts import Cutout, Frames, Keypoints
+from cocon.data.framing import Box, box_of_clip, cut_frames, keypoints_in, zoom_of
 from cocon.data.windows import eval_windows, places_of
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
@@ -17,8 +19,8 @@ if TYPE_CHECKING:  # a training on videos loads no reader of tracks or sensors
 
 #: a box that random crops are cut from is this much larger than they are
 _SLACK = 1.15
-#: by view, frames (F, H, W, C) and the row of each frame of a clip
-_FramesAndRows = dict[str, tuple[np.ndarray, np.ndarray]]
+#: by view, frames and the row of each frame of a clip
+_FramesAndRows = dict[str, tuple[Frames, np.ndarray]]
 
 
 class FrameCache:
@@ -108,7 +110,7 @@ class ClipReader:
     def read(
         self, video_id: str, indices: np.ndarray, slack: bool, framed: np.ndarray | None = None
     ) -> _FramesAndRows:
-        """Return for each view the frames and their rows, as :meth:`FrameCache.read` does.
+        """Return for each view the frames and their rows, as :meth:`FrameCache.read` does; pose is not drawn.
 
         Args:
             video_id: the video.
@@ -120,12 +122,32 @@ class ClipReader:
             ShardError: there are no shards of the view that the box follows.
         """
         if self.clip.framing == "centre":
-            return {view: self._cache.read(view, video_id, indices) for view in self.shards}
+            return {view: self._as_stored(view, video_id, indices) for view in self.shards}
         span = self.clip.frames * self.clip.stride
         is_short = all(self.frames_of(view, video_id) <= span for view in self.shards)
         if is_short and framed is None and self.clip.follows:
             return self._recurring_clip(video_id, indices, slack)
         return self._boxed_clip(video_id, indices, slack, framed)
+
+    def middle(
+        self, view: str, video_id: str, indices: np.ndarray, framed: np.ndarray | None = None
+    ) -> Cutout:
+        """Return the box or the centre crop of some frames; see :meth:`read`."""
+        frames, rows = self.read(video_id, indices, slack=False, framed=framed)[view]
+        size = crop_size(self.clip, view)
+        _, height, width, _ = frames.shape
+        return Cutout(frames, rows, centre_crop(height, width, size), size)
+
+    def _as_stored(self, view: str, video_id: str, indices: np.ndarray) -> tuple[Frames, np.ndarray]:
+        shards = self.shards[view]
+        shard = shards.of_video(video_id)
+        if shard.codec != "keypoints":
+            return self._cache.read(view, video_id, indices)
+        needed, rows = np.unique(indices, return_inverse=True)
+        info = shards.videos[video_id]
+        return Keypoints.of_frames(
+            shards.keypoints(video_id, needed), info.height, info.width, shard.sigma()
+        ), rows
 
     def _recurring_clip(self, video_id: str, indices: np.ndarray, slack: bool) -> _FramesAndRows:
         """Return one of the few clips of a short video, and keep it for the next epochs."""
@@ -133,7 +155,7 @@ class ClipReader:
         if key in self._kept_clips:
             return self._kept_clips[key]
         views = self._boxed_clip(video_id, indices, slack, framed=None)
-        size = sum(frames_FHWC.nbytes for frames_FHWC, _ in views.values())
+        size = sum(frames.nbytes for frames, _ in views.values())
         # The first epoch leaves all room to decoded videos, which save more time.
         if video_id in self._visited and self._cache.reserve(size):
             self._kept_clips[key] = views
@@ -149,11 +171,11 @@ class ClipReader:
         followed = self.shards.get(self.clip.follows) or next(iter(self.shards.values()))
         box_frames = needed if framed is None else np.unique(framed)
         box = box_of_clip(followed, video_id, box_frames, factor, self.clip.follows)
-        frames_by_view = {}
+        frames_by_view: _FramesAndRows = {}
         for view, shards in self.shards.items():
             side = round(factor * crop_size(self.clip, view))
             if view_named(view).content == "heatmaps":
-                frames_by_view[view] = draw_keypoints(shards, video_id, needed, box, side), rows
+                frames_by_view[view] = keypoints_in(shards, video_id, needed, box, side), rows
             elif not (self.clip.follows and view_named(view).is_cropped):  # all clips share these frames
                 frames_by_view[view] = self._cache.read(view, video_id, indices, side)
             else:
@@ -163,7 +185,13 @@ class ClipReader:
         return frames_by_view
 
 
-def read_windows(
+def read_windows(shards: ShardSet, video_id: str, clip: Clip, view: str, **options: Any) -> np.ndarray:
+    """Return the :func:`windows_of` a video as ``uint8`` (W, T, C, crop, crop), or float16 (W, N, K, C)."""
+    windows = windows_of(shards, video_id, clip, view, **options)
+    return np.stack([x.pixels().transpose(0, 3, 1, 2) if isinstance(x, Cutout) else x for x in windows])
+
+
+def windows_of(
     shards: ShardSet,
     video_id: str,
     clip: Clip,
@@ -172,7 +200,7 @@ def read_windows(
     corners: bool = False,
     whole_height: bool = False,
     part: slice = slice(None),
-) -> np.ndarray:
+) -> Sequence[Cutout | np.ndarray]:
     """Return the evaluation windows of a video, each cut to its box or to the centre crop.
 
     Args:
@@ -185,19 +213,18 @@ def read_windows(
         part: which of the windows; by default all.
 
     Returns:
-        ``uint8`` (W, T, C, crop, crop), W half-overlapping windows (see :func:`eval_windows`); with
-        ``corners`` (5 W, ...), first all windows of the middle. Of tracks or a sensor, their blocks, float16
-        (W, N, K, C).
+        W half-overlapping windows (see :func:`eval_windows`); with ``corners`` 5 W, first all windows of the
+        middle. Of tracks or a sensor, each window is its blocks, float16 (N, K, C).
     """
     length = shards.videos[video_id].frames
     windows = eval_windows(length, clip)[part]
     if view_named(shards.view).is_observed:
         signal = cast("SignalClips", shards)
-        return np.stack([signal.blocks(video_id, places_of(window, length), clip) for window in windows])
+        return [signal.blocks(video_id, places_of(window, length), clip) for window in windows]
     reader = ClipReader({view: shards}, clip)
     if clip.framing == "centre":  # windows overlap: their frames are decoded once
-        frames_FHWC, rows = reader.read(video_id, np.concatenate(windows), corners)[view]
-        sources = [(frames_FHWC, window_rows) for window_rows in np.split(rows, len(windows))]
+        frames, rows = reader.read(video_id, np.concatenate(windows), corners)[view]
+        sources = [(frames, window_rows) for window_rows in np.split(rows, len(windows))]
     else:
         sources = [reader.read(video_id, window, corners)[view] for window in windows]
     height, width = sources[0][0].shape[1:3]
@@ -205,5 +232,4 @@ def read_windows(
     crops = [centre_crop(height, width, min(height, width) if whole_height else size)]
     if corners:
         crops += [crop_at(height, width, size, (top, left)) for top in (0.0, 1.0) for left in (0.0, 1.0)]
-    parts = (scaled(crop.of(frames)[rows], size) for crop in crops for frames, rows in sources)
-    return np.stack([part_THWC.transpose(0, 3, 1, 2) for part_THWC in parts])
+    return [Cutout(frames, rows, crop, size) for crop in crops for frames, rows in sources]

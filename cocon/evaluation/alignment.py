@@ -5,7 +5,7 @@ import torch
 
 from cocon.config.schema import Clip
 from cocon.data.augmentation import to_network_input
-from cocon.data.clips import ClipReader, centre_crop, crop_size
+from cocon.data.reader import ClipReader
 from cocon.losses.instances import instance_features
 from cocon.models.network import ViewNetwork
 from cocon.shards import ShardSet
@@ -42,9 +42,7 @@ def block_features(network: ViewNetwork, shards: ShardSet, video_id: str, clip: 
     info = shards.videos[video_id]
     frames_NK = block_frames(info.frames, clip)
     reader = ClipReader({shards.view: shards}, clip)
-    frames_FHWC, rows = reader.read(video_id, frames_NK.reshape(-1), slack=False)[shards.view]
-    height, width = frames_FHWC.shape[1:3]
-    frames_THWC = centre_crop(height, width, crop_size(clip, shards.view)).of(frames_FHWC)[rows]
+    frames_THWC = reader.middle(shards.view, video_id, frames_NK.ravel()).pixels()
     x_u8_TCHW = torch.from_numpy(np.ascontiguousarray(frames_THWC.transpose(0, 3, 1, 2)))
     as_clip = clip.model_copy(update={"blocks": BLOCKS})
     device = next(network.parameters()).device

@@ -19,10 +19,10 @@ from torch import Tensor
 from cocon.config import flat
 from cocon.config.keys_read import clip_settings, defaults_of, training_settings
 from cocon.config.schema import Clip, Finetune
-from cocon.data.clips import check_crop, crop_size
+from cocon.data.cropping import check_crop, crop_size
 from cocon.data.framing import shards_of_box
-from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.data.signal_clips import open_view
+from cocon.data.training_videos import steps_per_epoch
 from cocon.datasets.few_labels import with_labels
 from cocon.datasets.manifest import VALIDATION, Video, dataset_name, read_manifest, videos_of
 from cocon.errors import ConfigError
@@ -96,9 +96,9 @@ class ClassifierTrainer(Loop[LabelledClip]):
             sizes_C = torch.bincount(torch.tensor(list(clips.labels.values())))
             mean_size = len(clips) / sizes_C.count_nonzero()
             self._weights_C = (mean_size / sizes_C.clamp(min=1)).to(device)
-        batch_bytes = batch_size * clip_bytes(clips.clip, [clips.view])
-        workers = number_of_workers(settings.workers, device, batch_bytes)
-        Switches.of(settings, device).apply(classifier, device)
+        switches = Switches.of(settings, device)
+        switches.apply(classifier, device)
+        switches.compile(classifier)
         steps = steps_per_epoch(len(clips), batch_size, accumulate=settings.accumulate)
         super().__init__(
             context,
@@ -115,7 +115,6 @@ class ClassifierTrainer(Loop[LabelledClip]):
             ),
             batch_size=batch_size,
             accumulate=settings.accumulate,
-            workers=workers,
         )
 
     def threads(self) -> AbstractContextManager[None]:

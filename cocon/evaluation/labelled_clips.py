@@ -1,12 +1,11 @@
 """Clips with labels for fine-tuning, and their augmentation."""
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import torch
 from torch import Tensor
-from torch.utils.data import Dataset
 
 from cocon.config.schema import Augmentation, Clip
 from cocon.data.augmentation import (
@@ -20,10 +19,13 @@ from cocon.data.augmentation import (
     to_network_input,
     way_on,
 )
-from cocon.data.clips import ClipReader, Key, best_crop, clip_frames, crop_size, resized_crop_at, scaled
-from cocon.data.cropping import crop_at
+from cocon.data.cropping import Crop, crop_at, crop_size, resized_crop_at
+from cocon.data.cutouts import Cutout, Frames, best_crop
+from cocon.data.loader import CutClips, clip_bytes
+from cocon.data.order import Key
+from cocon.data.reader import ClipReader
 from cocon.data.signal_clips import SignalClips
-from cocon.data.windows import places_of
+from cocon.data.windows import clip_frames, places_of
 from cocon.machine.host_to_device import sent_together
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
@@ -50,7 +52,7 @@ class LabelledClip(NamedTuple):
     label: int | Tensor
 
 
-class LabelledClips(Dataset[LabelledClip]):
+class LabelledClips(CutClips[LabelledClip]):
     """One clip per video and epoch: random in time, and a random resized crop of the frames.
 
     The crop has 0.5 to 1 of the frame's area and an aspect of 3/4 to 4/3, as far as the frame allows, and
@@ -88,7 +90,13 @@ class LabelledClips(Dataset[LabelledClip]):
     def __len__(self) -> int:
         return len(self.video_ids)
 
-    def __getitem__(self, key: Key) -> LabelledClip:
+    @property
+    def item_bytes(self) -> int:
+        """The most bytes that the crop of a clip takes on its way to the device."""
+        return clip_bytes(self.clip, self.shards, is_resized=not self._keeps_scale)
+
+    def read(self, key: Key) -> LabelledClip:
+        """Return a clip, whose frames are a :class:`~cocon.data.cutouts.Cutout` if they are pictures."""
         epoch, number = key
         video = self.video_ids[number]
         generator = np.random.default_rng([self.seed, epoch, number])
@@ -97,32 +105,31 @@ class LabelledClips(Dataset[LabelledClip]):
         if isinstance(self.shards, SignalClips):
             x_NKC = self.shards.blocks(video, places_of(indices, length), self.clip, generator)
             return LabelledClip(video, torch.from_numpy(x_NKC), self.labels[video])
-        frames_FHWC, rows = self._reader.read(video, indices, slack=True)[self.view]
+        frames, rows = self._reader.read(video, indices, slack=True)[self.view]
         size = crop_size(self.clip, self.view)
         if self._keeps_scale:
-            clip_TCHW = _fullest_crop(frames_FHWC[rows], self.view, size, generator)
+            crop = _fullest_crop(frames, rows, self.view, size, generator)
         else:
-            clip_TCHW = _resized_crop(frames_FHWC, rows, size, generator)
-        return LabelledClip(video, clip_TCHW, self.labels[video])
+            crop = _resized_crop(frames, generator)
+        cutout: Any = Cutout(frames, rows, crop, size)
+        return LabelledClip(video, cutout, self.labels[video])
 
 
-def _fullest_crop(frames_THWC: np.ndarray, view: str, size: int, generator: np.random.Generator) -> Tensor:
-    """Return that of a few random squares which has the most content, ``uint8`` (T, C, size, size)."""
-    height, width = frames_THWC.shape[1:3]
+def _fullest_crop(
+    frames: Frames, rows_T: np.ndarray, view: str, size: int, generator: np.random.Generator
+) -> Crop:
+    """Return that of a few random squares which has the most content."""
+    height, width = frames.shape[1:3]
     crops = [crop_at(height, width, size, position) for position in generator.random((_CROP_CANDIDATES, 2))]
-    part_THWC = best_crop(frames_THWC, view, crops).of(frames_THWC)
-    return torch.from_numpy(np.ascontiguousarray(part_THWC)).permute(0, 3, 1, 2)
+    return best_crop(frames, rows_T, view, crops)
 
 
-def _resized_crop(
-    frames_FHWC: np.ndarray, rows: np.ndarray, size: int, generator: np.random.Generator
-) -> Tensor:
-    """Crop the T frames in ``rows`` at random and scale them, giving ``uint8`` (T, C, size, size)."""
+def _resized_crop(frames: Frames, generator: np.random.Generator) -> Crop:
+    """Return a crop of random area, aspect and position."""
     area = generator.uniform(*_AREA_RANGE)
     aspect = np.exp(generator.uniform(*np.log(_ASPECT_RANGE)))
-    height, width = frames_FHWC.shape[1:3]
-    crop = resized_crop_at(height, width, generator.random(2), area, aspect)
-    return torch.from_numpy(scaled(crop.of(frames_FHWC)[rows], size)).permute(0, 3, 1, 2)
+    height, width = frames.shape[1:3]
+    return resized_crop_at(height, width, generator.random(2), area, aspect)
 
 
 def augment_clips(

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from cocon.data.clips import crop_size
+from cocon.data.cropping import crop_size
 from cocon.data.signal_clips import open_view
 from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.metrics import Result

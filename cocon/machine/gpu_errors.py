@@ -39,6 +39,13 @@ def is_out_of_memory(error: BaseException) -> bool:
     )
 
 
+def free_memory(device: object) -> int:
+    """Return the bytes that this process could still allocate on its GPU, those of torch's cache included."""
+    cuda = sys.modules["torch"].cuda
+    free, _ = cuda.mem_get_info(device)
+    return int(free + cuda.memory_reserved(device) - cuda.memory_allocated(device))
+
+
 def is_taken(error: BaseException) -> bool:
     """Return whether an error means that the GPU is full or busy, and not that it is faulty."""
     return is_out_of_memory(error) or _BUSY in str(error)

@@ -32,15 +32,25 @@ class ConvGRU(nn.Module):
             nn.init.orthogonal_(gate.weight)
             nn.init.zeros_(gate.bias)
 
-    def forward(self, x_NRD: Tensor, h_RD: Tensor | None = None) -> Tensor:
-        """Read N inputs (N, R, D), from state ``h_RD`` (default: zeros), and return the last state (R, D)."""
+    def forward(self, x_NRD: Tensor, h_RD: Tensor | None = None, masks_NRD: Tensor | None = None) -> Tensor:
+        """Read N inputs (N, R, D), and return the last state (R, D).
+
+        Args:
+            x_NRD: the inputs.
+            h_RD: the first state; by default zeros.
+            masks_NRD: the factors of each step's dropout; by default they are drawn here.
+        """
         gates = (self.update, self.reset, self.candidate)
         from_x, from_h = torch.cat([gate.weight for gate in gates]).split(self.features, dim=1)
         bias = torch.cat([gate.bias for gate in gates])
         from_h = from_h[: 2 * self.features]  # the candidate is computed after reset
         state = torch.zeros_like(x_NRD[0]) if h_RD is None else h_RD
-        for inputs in F.linear(x_NRD, from_x, bias).unbind():
+        for step, inputs in enumerate(F.linear(x_NRD, from_x, bias).unbind()):
             state = self._step(inputs, state, from_h)
+            if masks_NRD is None:
+                state = F.dropout(state, self.dropout, self.training)
+            else:
+                state = state * masks_NRD[step]
         return state
 
     def _step(self, inputs_RE: Tensor, h_RD: Tensor, from_h: Tensor) -> Tensor:
@@ -50,5 +60,4 @@ class ConvGRU(nn.Module):
         update, reset = gates.chunk(2, dim=1)
         from_state = F.linear(reset * h_RD, self.candidate.weight[:, self.features :])
         candidate = torch.tanh(for_candidate + from_state)
-        state = h_RD + update * (candidate - h_RD)
-        return F.dropout(state, self.dropout, self.training)
+        return h_RD + update * (candidate - h_RD)

@@ -75,16 +75,33 @@ class ViewNetwork(nn.Module):
         z_BNDSS = self.encode(x_BNCKHW)
         return z_BNDSS, self.predict(z_BNDSS, predicted)
 
-    def predict(self, z_BNDSS: Tensor, predicted: int) -> Tensor:
-        """The predictions (B, P, D, S, S) of :meth:`forward`, from the features of all blocks."""
+    def dropout_masks(self, z_BNDSS: Tensor) -> Tensor | None:
+        """Draw the dropout that :meth:`predict` would draw, as factors (N - 1, B S S, D); None without any.
+
+        The masks of several batches can be concatenated like their rows, and each batch keeps its own.
+        """
+        if not (self.training and self.aggregator.dropout):
+            return None
+        clips, blocks, features, height, width = z_BNDSS.shape
+        ones_RD = z_BNDSS.new_ones(clips * height * width, features)
+        return torch.stack([F.dropout(ones_RD, self.aggregator.dropout, True) for _ in range(blocks - 1)])
+
+    def predict(self, z_BNDSS: Tensor, predicted: int, masks: Tensor | None = None) -> Tensor:
+        """The predictions (B, P, D, S, S) of :meth:`forward`, from the features of all blocks.
+
+        ``masks`` are those of :meth:`dropout_masks`; by default the aggregator draws its own.
+        """
         if not predicted:
             return z_BNDSS[:, :0].detach()
-        state = F.normalize(self.aggregator(_to_rows(z_BNDSS[:, :-predicted])), dim=1)
-        predictions = []
-        for step in range(predicted):
+        seen = z_BNDSS.shape[1] - predicted
+        of_context, *of_steps = (
+            [None] * predicted if masks is None else masks.split([seen] + [1] * (predicted - 1))
+        )
+        state = F.normalize(self.aggregator(_to_rows(z_BNDSS[:, :seen]), None, of_context), dim=1)
+        predictions = [self.predictor(state)]
+        for of_step in of_steps:
+            state = F.normalize(self.aggregator(predictions[-1][None], state, of_step), dim=1)
             predictions.append(self.predictor(state))
-            if step < predicted - 1:
-                state = F.normalize(self.aggregator(predictions[-1][None], state), dim=1)
         return torch.stack([_to_maps(rows, z_BNDSS) for rows in predictions], dim=1)
 
 

@@ -13,6 +13,7 @@ from cocon.registry.backends import backend_named
 from cocon.registry.pretrainings import STAGE1
 from cocon.registry.published_models import published_model
 from cocon.registry.views import MOBILENET, MOVEMENT, PARTS, SKELETON, view_named
+from cocon.training.memory import KEPT_ON_CPU
 from cocon.workflow.stages.extraction import backend_of
 
 MAY_NOT_FIT = "such a job runs alone and may still not fit; fewer views or a smaller batch_size need less"
@@ -98,8 +99,12 @@ def of_pretraining(
     if loaders is not None:
         return float(job.gpus * (process + CUDA_MB) + loaders * _loader(recipe, views, section.batch_size))
     by_view = [activations(recipe, view) for view in views]
-    # Gradient caching holds the activations of one view at a time, but the frames of all its batches.
-    per_clip = max(by_view) if section.caches_gradients(job.processes) else sum(by_view)
+    per_clip = sum(by_view)
+    if section.caches_gradients(
+        job.processes
+    ):  # one pass at a time, beside those that keep their activations
+        batches = section.contrasted_clips(job.processes) // (section.batch_size * job.processes)
+        per_clip = min(batches * per_clip, max(by_view) + KEPT_ON_CPU / _MB / section.batch_size)
     frames = section.contrasted_clips(job.processes) * section.accumulate * _frames(recipe, views)
     return float(job.gpus * (process + _TRAINING_FACTOR * section.batch_size * per_clip) + frames)
 

@@ -139,7 +139,7 @@ def decode_into(frames: Sequence[bytes], out_THWC: np.ndarray) -> None:
 
 
 def _decode_delta(bodies: Iterator[bytes], out_THX: np.ndarray) -> None:
-    add_up = _compiled(_accumulate_rows) if _WITH_NUMBA.get() else None
+    add_up = compiled(_accumulate_rows) if _WITH_NUMBA.get() else None
     size = out_THX[0].size
     # Frame by frame, so that what one step writes is still in the cache when the next one reads it.
     for body, rows_HX in zip(bodies, out_THX, strict=True):
@@ -178,7 +178,7 @@ def _decode_jpeg(data: bytes, channels: int) -> np.ndarray:
 
 
 @cache
-def _compiled(loop: Callable[..., None]) -> Callable[..., None]:
+def compiled(loop: Callable[..., None]) -> Callable[..., None]:
     """Compile an inner loop with numba on first use, since importing numba takes half a second."""
     from numba import njit
 
@@ -209,7 +209,7 @@ def render_heatmaps(
     pixels in which a Gaussian rounds to more than zero are computed.
 
     Args:
-        points_NJ3: ``float32``, the persons of all frames: x and y as fractions of the picture, score.
+        points_NJ3: the persons of all frames: x and y as fractions of the picture, score.
         counts_T: persons per frame.
         height: the height of the heatmaps, px.
         width: their width, px.
@@ -217,13 +217,24 @@ def render_heatmaps(
     """
     heat_THWJ = np.zeros((len(counts_T), height, width, KEYPOINT_SHAPE[0]), np.uint8)
     if len(points_NJ3):
-        draw = _compiled(_draw_gaussians) if _WITH_NUMBA.get() else _draw_with_numpy
-        draw(points_NJ3, np.cumsum([0, *counts_T]), float(sigma), heat_THWJ)
+        draw = compiled(_draw_gaussians) if _WITH_NUMBA.get() else _draw_with_numpy
+        draw(points_NJ3, np.cumsum([0, *counts_T]), float(sigma), heat_THWJ.transpose(0, 3, 1, 2))
     return heat_THWJ
 
 
-def _draw_with_numpy(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_THWJ: np.ndarray) -> None:
+def summed_heatmaps(
+    points_NJ3: np.ndarray, counts_T: Sequence[int], height: int, width: int, sigma: float
+) -> np.ndarray:
+    """Return the sum of :func:`render_heatmaps` over frames and joints, (height, width), in less time."""
+    frame_1JHW = np.empty((1, KEYPOINT_SHAPE[0], height, width), np.uint8)
+    total_HW = np.zeros((height, width), np.uint32)
+    compiled(_draw_gaussians)(points_NJ3, np.cumsum([0, *counts_T]), float(sigma), frame_1JHW, total_HW)
+    return total_HW
+
+
+def _draw_with_numpy(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_TJHW: np.ndarray) -> None:
     """Draw the same heatmaps as :func:`_draw_gaussians`, with the same rounding, without numba."""
+    out_THWJ = out_TJHW.transpose(0, 2, 3, 1)
     scale = np.float32(-0.5 / (sigma * sigma))
     height, width = out_THWJ.shape[1:3]
 
@@ -231,7 +242,7 @@ def _draw_with_numpy(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, 
         distances_NSJ = np.arange(size)[:, None] - (fractions_NJ[:, None].astype(float) * size - 0.5)
         return np.asarray(np.fmax(np.exp(scale * distances_NSJ * distances_NSJ), 0), np.float32)  # NaN is 0
 
-    peaks_NJ = np.float32(255) * np.fmax(points_NJ3[:, :, 2], 0).clip(max=1)
+    peaks_NJ = 255 * np.fmax(points_NJ3[:, :, 2], 0).clip(max=1).astype(np.float32)
     across_NWJ = gaussians_along_axis(points_NJ3[:, :, 0], width)
     down_NHJ = peaks_NJ[:, None] * gaussians_along_axis(points_NJ3[:, :, 1], height)
     for out_HWJ, (first, stop) in zip(out_THWJ, pairwise(first_T), strict=True):
@@ -240,32 +251,48 @@ def _draw_with_numpy(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, 
             np.maximum(out_HWJ, person_HWJ, out=out_HWJ)
 
 
-def _draw_gaussians(points_NJ3: np.ndarray, first_T: np.ndarray, sigma: float, out_THWJ: np.ndarray) -> None:
-    """Draw persons ``first_T[t]`` to ``first_T[t + 1]`` into frame t."""
-    frames, height, width, joints = out_THWJ.shape
+def _draw_gaussians(
+    points_NJ3: np.ndarray,
+    first_T: np.ndarray,
+    sigma: float,
+    out_TJHW: np.ndarray,
+    total_HW: np.ndarray | None = None,
+) -> None:
+    """Draw persons ``first_T[t]`` to ``first_T[t + 1]`` into frame t.
+
+    With ``total_HW``, all frames take turns in the first one, and what is drawn is added up there.
+    """
+    _, joints, height, width = out_TJHW.shape
     scale = np.float32(-0.5 / (sigma * sigma))
     radius = math.ceil(sigma * math.sqrt(2 * math.log(510.0)))  # 255 exp(-r^2 / 2 sigma^2) = 0.5
-    across = np.empty(2 * radius + 1, np.float32)
-    for t in range(frames):
+    across = np.empty(width, np.float32)
+    for t in range(len(first_T) - 1):
+        out_JHW = out_TJHW[t if total_HW is None else 0]
+        if total_HW is not None:
+            out_JHW.fill(0)
         for n in range(first_T[t], first_T[t + 1]):
             for j in range(joints):
-                peak = np.float32(255) * min(max(points_NJ3[n, j, 2], np.float32(0)), np.float32(1))
+                peak = np.float32(255) * np.float32(min(max(points_NJ3[n, j, 2], 0), 1))
                 x = points_NJ3[n, j, 0] * width - np.float32(0.5)
                 y = points_NJ3[n, j, 1] * height - np.float32(0.5)
                 near = -radius - 1 < x < width + radius and -radius - 1 < y < height + radius
                 if not (peak > 0 and near):  # false for NaN, too
                     continue
-                column = round(x)
-                row = round(y)
-                for k in range(2 * radius + 1):
-                    distance = np.float32(column - radius + k) - x
-                    across[k] = math.exp(scale * distance * distance)
-                for v in range(max(0, row - radius), min(height, row + radius + 1)):
+                # Unsigned, so that numba tests no index for its sign.
+                left = np.uint64(max(0, round(x) - radius))
+                right = np.uint64(max(0, min(width, round(x) + radius + 1)))
+                for u in range(left, right):
+                    distance = np.float32(u) - x
+                    across[u] = math.exp(scale * distance * distance)
+                for v in range(max(0, round(y) - radius), min(height, round(y) + radius + 1)):
                     distance = np.float32(v) - y
                     down = peak * np.float32(math.exp(scale * distance * distance))
-                    for u in range(max(0, column - radius), min(width, column + radius + 1)):
-                        value = np.uint8(down * across[u - column + radius] + np.float32(0.5))
-                        out_THWJ[t, v, u, j] = max(out_THWJ[t, v, u, j], value)
+                    for u in range(left, right):
+                        before = out_JHW[j, v, u]
+                        after = max(before, np.uint8(down * across[u] + np.float32(0.5)))
+                        out_JHW[j, v, u] = after
+                        if total_HW is not None:
+                            total_HW[v, u] += np.uint8(after - before)
 
 
 def with_nobody_counted(

@@ -210,7 +210,7 @@ class Shard:
             raise ShardError(f"{self.path} holds the view '{self.view}', which has {content} and no images")
         if self.codec == "keypoints":
             points_NJ3, counts_T = self._points(video_id, indices)
-            return render_heatmaps(points_NJ3, counts_T, info.height, info.width, self._sigma())
+            return render_heatmaps(points_NJ3, counts_T, info.height, info.width, self.sigma())
         frames = list(self.stored(video_id, indices))
         view = view_named(self.view)
         channels = view_named(PHOTOGRAPH).channels if view.is_pretrained else view.channels
@@ -221,7 +221,8 @@ class Shard:
             raise self._damaged(video_id, "a frame", error) from error
         return frames_THWC
 
-    def _sigma(self) -> float:
+    def sigma(self) -> float:
+        """Return the standard deviation of the heatmaps, px; raise a ShardError if it is not recorded."""
         sigma = self.parameters.get("sigma")
         if not isinstance(sigma, int | float) or not 0 < sigma <= _LARGEST_SIGMA:
             raise ShardError(f"{self.path} does not record how wide its heatmaps are drawn (sigma: {sigma})")

@@ -21,7 +21,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from cocon.data.clips import ClipDataset, crop_size
+from cocon.data.clips import ClipDataset
+from cocon.data.cropping import crop_size
 from cocon.data.order import recording_names
 from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.losses.instances import centred, instance_features

@@ -1,14 +1,17 @@
-"""Gradient caching: the gradient of a loss over several batches, in the memory of one batch of one view.
+"""The gradient of a loss over several batches, in as much memory as there is.
 
-A first pass encodes all batches and keeps no activations. The loss over all their features gives the gradient
-of each feature. A second pass encodes each batch again and propagates that gradient to the weights.
-
-Source: Gao et al. 2021, "Scaling deep contrastive learning batch size under memory limited setup",
-arXiv 2101.06983.
+A pass is one batch through the encoder of one view. As many passes as fit keep their activations. The others
+keep only their features, and are repeated once the loss has given the gradient of these. That is gradient
+caching, which needs the memory of one pass: Gao et al. 2021, "Scaling deep contrastive learning batch size
+under memory limited setup", arXiv 2101.06983. The gradient is the same either way, to the bit.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+import logging
+from collections import defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
+from functools import partial
+from typing import NamedTuple
 
 import torch
 from torch import Tensor, nn
@@ -16,12 +19,22 @@ from torch import Tensor, nn
 from cocon.config.schema import Stage
 from cocon.errors import ConfigError
 from cocon.losses.cocon import CoConLoss
+from cocon.machine.gpu_errors import is_out_of_memory
 from cocon.models.network import ViewNetwork
 from cocon.models.plugin import PluginEncoder
 from cocon.registry.pretrainings import TERMS
 
-#: by view, the features z (B, N, D, S, S) and the predictions p (B, P, D, S, S)
-Outputs = dict[str, tuple[Tensor, Tensor]]
+log = logging.getLogger(__name__)
+
+#: Seeds torch's generators, and returns the inputs (B, N, C, K, H, W) of a batch by view, the same each time.
+MakeInputs = Callable[[], dict[str, Tensor]]
+
+
+class Pass(NamedTuple):
+    """A batch, by its place among those of a loss, in the encoder of a view."""
+
+    batch: int
+    view: str
 
 
 class EncoderState:
@@ -29,14 +42,21 @@ class EncoderState:
 
     def __init__(self, encoder: nn.Module) -> None:
         self._encoder = encoder
-        self._values = {name: x.detach().clone() for name, x in self._tensors().items()}
+        self._values = {name: torch.empty_like(x) for name, x in self._tensors().items()}
+        self._copy(self._tensors(), self._values)
 
-    @torch.no_grad()
     def restore(self) -> None:
         """Put the copied values back."""
-        tensors = self._tensors()  # a pass may have replaced them
+        self._copy(self._values, self._tensors())  # a pass may have replaced the tensors
+
+    @torch.no_grad()
+    def _copy(self, sources: Mapping[str, Tensor], targets: Mapping[str, Tensor]) -> None:
+        """Copy all tensors of a type at once, which on a GPU is a single kernel."""
+        names_by_type = defaultdict(list)
         for name, value in self._values.items():
-            tensors[name].copy_(value)
+            names_by_type[value.dtype].append(name)
+        for names in names_by_type.values():
+            torch._foreach_copy_([targets[name] for name in names], [sources[name] for name in names])
 
     def _tensors(self) -> dict[str, Tensor]:
         tensors = dict(self._encoder.named_buffers())
@@ -46,7 +66,7 @@ class EncoderState:
 
 
 class GradientCache:
-    """The two passes of one step. Call :meth:`forward`, ``backward()`` of the loss, then :meth:`backward`.
+    """Call :meth:`encode` for each batch, then ``backward()`` of the loss, then :meth:`backward`.
 
     Batch norm normalises each batch separately. Its running statistics follow the first batch only, just as
     a training on several GPUs keeps those of the first GPU. So does all else that a plugin's encoder changes
@@ -54,69 +74,108 @@ class GradientCache:
 
     Args:
         networks: the networks by view.
-        batches: for each batch, a function that seeds torch's generators and returns the inputs
-            (B, N, C, K, H, W) by view. Each pass calls it once, and must get the same inputs.
         autocast: returns the context of mixed precision.
+        kept: the passes that keep their activations; none if an encoder is a plugin's. A lack of memory
+            halves them.
     """
 
     def __init__(
         self,
         networks: Mapping[str, ViewNetwork],
-        batches: Sequence[Callable[[], dict[str, Tensor]]],
         autocast: Callable[[], AbstractContextManager[object]],
+        kept: Collection[Pass] = (),
     ) -> None:
         self._networks = networks
-        self._batches = batches
         self._autocast = autocast
-        self._features: list[dict[str, Tensor]] = []
-        self._states_before = {
-            view: EncoderState(network.encoder)
-            for view, network in networks.items()
-            if isinstance(network.encoder, PluginEncoder)
-        }
+        self.kept = list(kept)
+        self._weights = {view: list(network.encoder.parameters()) for view, network in networks.items()}
+        self._states_before: dict[str, EncoderState] = {}
         self._states_after: list[EncoderState] = []
+        self._features: dict[Pass, Tensor] = {}
+        self._with_activations: dict[Pass, Tensor] = {}
 
-    def forward(self, predicted_blocks: int) -> Outputs:
-        """Return the outputs of all batches, concatenated. Their gradient stops before the encoders."""
-        outputs = []
-        for number, make_inputs in enumerate(self._batches):
-            with torch.no_grad():
-                features = {view: self._encode(view, x_BNCKHW) for view, x_BNCKHW in make_inputs().items()}
-            if number == 0:
-                self._states_after = [EncoderState(network.encoder) for network in self._networks.values()]
-            self._features.append(features)
-            outputs.append(self._predict(features, predicted_blocks))
-        return concatenate_outputs(outputs)
+    def encode(self, batch: int, inputs: dict[str, Tensor]) -> dict[str, Tensor]:
+        """Return the features z_BNDSS of a batch by view. Their gradient stops before the encoders."""
+        if batch == 0:
+            self._states_before = {view: EncoderState(self._networks[view].encoder) for view in inputs}
+        for view, x_BNCKHW in inputs.items():
+            self._with_room(partial(self._first_pass, Pass(batch, view), x_BNCKHW), view)
+        if batch == 0:
+            self._states_after = [EncoderState(self._networks[view].encoder) for view in inputs]
+        return {view: self._features[Pass(batch, view)] for view in inputs}
 
-    def backward(self) -> None:
-        """Encode each batch again, and add its share of the gradient to the weights of the encoders."""
-        for make_inputs, features in zip(self._batches, self._features, strict=True):
-            inputs = make_inputs()
-            for view in list(inputs):
-                # Popped, so that the memory of each tensor is free as soon as it has been used.
-                gradient_BNDSS = features.pop(view).grad
-                z_BNDSS = self._encode(view, inputs.pop(view))  # in any case, as it may draw random numbers
-                if gradient_BNDSS is not None and z_BNDSS.requires_grad:
-                    torch.autograd.backward(z_BNDSS, gradient_BNDSS)
+    def backward(self, batches: Sequence[MakeInputs]) -> None:
+        """Add the share of each pass in the gradient to the weights of the encoders, always in one order."""
+        for batch, make_inputs in enumerate(batches):
+            inputs: dict[str, Tensor] = {}
+            for which in [which for which in self._features if which.batch == batch]:
+                self._with_room(partial(self._backward_pass, which, inputs, make_inputs), which.view)
+                # Dropped, so that the memory of each tensor is free as soon as it has been used.
+                inputs.pop(which.view, None)
+                del self._features[which]
         for state in self._states_after:
             state.restore()
 
-    def _encode(self, view: str, x_BNCKHW: Tensor) -> Tensor:
-        if view in self._states_before:
-            self._states_before[view].restore()
-        # The network is called as a whole, because torch.compile does not reach its method `encode`.
-        with self._autocast():
-            z_BNDSS: Tensor = self._networks[view](x_BNCKHW, 0)[0]
-        return z_BNDSS
+    def _first_pass(self, which: Pass, x_BNCKHW: Tensor) -> None:
+        # Even a pass that is not kept records its graph: without one, torch would choose other kernels.
+        z_BNDSS = self._encode(which.view, x_BNCKHW)
+        if which in self.kept:
+            self._with_activations[which] = z_BNDSS
+        self._features[which] = z_BNDSS.detach().requires_grad_()
 
-    def _predict(self, features: dict[str, Tensor], predicted_blocks: int) -> Outputs:
-        """Run aggregators and predictors. They are small, so they keep their activations and run once."""
-        outputs = {}
-        for view, z_BNDSS in features.items():
-            z_BNDSS.requires_grad_()
-            with self._autocast():
-                outputs[view] = (z_BNDSS, self._networks[view].predict(z_BNDSS, predicted_blocks))
-        return outputs
+    def _backward_pass(self, which: Pass, inputs: dict[str, Tensor], make_inputs: MakeInputs) -> None:
+        """Propagate the gradient of a pass. ``inputs`` keeps those of its batch, once they are made."""
+        z_BNDSS = self._with_activations.pop(which, None)
+        if z_BNDSS is None:  # encoded even without a gradient, as it may draw random numbers
+            inputs |= inputs or make_inputs()
+            z_BNDSS = self._encode(which.view, inputs[which.view])
+        gradient_BNDSS = self._features[which].grad
+        if gradient_BNDSS is not None and z_BNDSS.requires_grad:
+            _add_gradient(self._weights[which.view], z_BNDSS, gradient_BNDSS)
+
+    def _encode(self, view: str, x_BNCKHW: Tensor) -> Tensor:
+        network = self._networks[view]
+        if isinstance(network.encoder, PluginEncoder):
+            self._states_before[view].restore()
+        with self._autocast():
+            return network.encode(x_BNCKHW)
+
+    def _with_room(self, work: Callable[[], None], view: str) -> None:
+        """Do a pass. If the memory runs out, drop all activations, keep fewer from now on, and repeat it."""
+        try:
+            return work()
+        except RuntimeError as error:
+            if not (is_out_of_memory(error) and self.kept):
+                raise
+        # The exception has been released by now, and with it the memory of the failed pass.
+        self._with_activations.clear()
+        self.kept = self.kept[: len(self.kept) // 2]
+        self._states_before[view].restore()
+        log.info("the memory ran out; %d passes of a step keep their activations from now on", len(self.kept))
+        return self._with_room(work, view)
+
+
+def _add_gradient(weights: Sequence[Tensor], z_BNDSS: Tensor, gradient_BNDSS: Tensor) -> None:
+    """Propagate a gradient, and add it to all weights at once. After an error, none of it has been added."""
+    sums = [weight.grad for weight in weights]
+    for weight in weights:
+        weight.grad = None
+    try:
+        torch.autograd.backward(z_BNDSS, gradient_BNDSS)
+        shares = [weight.grad for weight in weights]
+    finally:
+        for weight, total in zip(weights, sums, strict=True):
+            weight.grad = total
+    totals = []
+    additions = []
+    for weight, share in zip(weights, shares, strict=True):
+        if weight.grad is None:
+            weight.grad = share
+        elif share is not None:
+            totals.append(weight.grad)
+            additions.append(share)
+    if totals:
+        torch._foreach_add_(totals, additions)
 
 
 def check_caching(loss: CoConLoss, stage: Stage, stage_name: str, processes: int) -> None:
@@ -131,14 +190,3 @@ def refusal_of_caching(part: object, reason: str, stage: str) -> ConfigError:
         f"{part} {reason}, so gradient caching cannot be exact with it",
         f"set pretraining.{stage}.global_batch_size to null; `accumulate` there averages several batches",
     )
-
-
-def concatenate_outputs(batches: Sequence[Outputs]) -> Outputs:
-    """Return the outputs of several batches as those of one large batch."""
-    if len(batches) == 1:
-        return batches[0]
-    joined = {}
-    for view in batches[0]:
-        features, predictions = zip(*(outputs[view] for outputs in batches), strict=True)
-        joined[view] = (torch.cat(features), torch.cat(predictions))
-    return joined

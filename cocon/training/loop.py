@@ -16,9 +16,9 @@ from torch import nn
 from torch.utils.data import Dataset
 
 from cocon.config.schema import Training
-from cocon.data.clips import Key
-from cocon.data.loader import EpochBatches, Loader, steps_per_epoch, workers_watched
-from cocon.data.order import RecordingRuns
+from cocon.data.loader import CutClips, Loader, number_of_workers, workers_watched
+from cocon.data.order import EpochBatches, Key, RecordingRuns
+from cocon.data.training_videos import steps_per_epoch
 from cocon.machine.debugging import attach_to_terminal
 from cocon.machine.gpu_errors import is_out_of_memory, sized_by
 from cocon.machine.threads import prefetched
@@ -108,7 +108,6 @@ class Loop(Optimisation[BatchT]):
         batch_size: clips per batch and process.
         accumulate: losses whose gradients are averaged in a step.
         batches_per_loss: batches of this process that enter one loss.
-        workers: processes that load batches; 0: this one.
         per_video: clips of a video in a batch.
         runs: keeps videos of the same recording together; None: their order is entirely random.
         stage_name: the stage of a pretraining, for hints; empty for fine-tuning.
@@ -127,7 +126,6 @@ class Loop(Optimisation[BatchT]):
         batch_size: int,
         accumulate: int,
         batches_per_loss: int = 1,
-        workers: int,
         per_video: int = 1,
         runs: RecordingRuns | None = None,
         stage_name: str = "",
@@ -165,9 +163,13 @@ class Loop(Optimisation[BatchT]):
             per_video=per_video,
             runs=runs,
         )
+        batch_bytes = batch_size * clips.item_bytes if isinstance(clips, CutClips) else 0
+        workers = number_of_workers(settings.workers, world.device, batch_bytes)
         self.workers = min(workers, steps * accumulate * batches_per_loss)
         batches = _SplitBatches(self.order, batch_size)
-        self.loader = Loader(clips, batches, workers=self.workers, pin=self.switches.pinned)
+        self.loader = Loader(
+            clips, batches, batch_bytes, world.device, workers=self.workers, pin=self.switches.pinned
+        )
 
         self.meter = EpochMeter(self.reporter, self.loggers)
         self.rows: list[Row] = []

@@ -6,22 +6,28 @@ itself, the workspaces of convolutions, the loss and the gradients on their way 
 
 import json
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
+from typing import TYPE_CHECKING
 
 from cocon.config.schema import Clip, Finetune, Jobs, Network, Recipe, Training
 from cocon.errors import ConfigError
 from cocon.machine.gpu import Card
-from cocon.machine.gpu_errors import gibibytes
+from cocon.machine.gpu_errors import free_memory, gibibytes
 from cocon.registry.encoders import KEYPOINT_MLP
 from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
 from cocon.text.terminal import say
 
+if TYPE_CHECKING:
+    import torch
+
 _FLOAT = 4  # bytes of a weight
 _COPIES = 2  # the weights, and one moment of the optimiser
 #: share of a GPU's memory that the counted need may take without a warning: the count is a lower bound
 _SAFE_SHARE = 0.75
+#: On a CPU, so many bytes of activations are kept beside those of one pass. A lack of memory kills it.
+KEPT_ON_CPU = 1 << 30
 
 
 @dataclass(frozen=True)
@@ -37,6 +43,10 @@ class Footprint:
     weights: int
     per_clip: int
     per_clip_in_half: int
+
+    def of_clip(self, half: bool) -> int:
+        """Return the activations of one clip in half or in full precision."""
+        return self.per_clip_in_half if half else self.per_clip
 
     @property
     def stored(self) -> int:
@@ -110,7 +120,7 @@ def need_of(
         key = f"evaluation.{section}"
         batch = min(protocol.batch_size, labelled)
     half = settings.amp == "fp16" or (bf16 and settings.amp != "off")
-    by_view = [footprint.per_clip_in_half if half else footprint.per_clip for footprint in footprints]
+    by_view = [footprint.of_clip(half) for footprint in footprints]
     # Gradient caching holds the activations of one view at a time.
     per_clip = max(by_view, default=0) if caches_gradients else sum(by_view)
     weights = sum(footprint.weights for footprint in footprints)
@@ -154,6 +164,14 @@ def check_fit(need: Need, card: Card, recipe: str) -> str:
     if need.bytes > card.memory:
         raise ConfigError(fault, f"{advice}; or set `device: cpu`")
     return f"{fault}; if it runs out of memory, {advice}"
+
+
+def room_for_activations(device: "torch.device", footprints: Iterable[Footprint], largest_pass: int) -> float:
+    """Return the bytes of activations that the passes of a step may keep, if one more pass takes so many."""
+    if device.type != "cuda":
+        return KEPT_ON_CPU
+    weights = sum(footprint.weights for footprint in footprints)
+    return _SAFE_SHARE * free_memory(device) - _COPIES * weights - largest_pass
 
 
 def footprint_of(view: str, clip: Clip, network: Network) -> Footprint:

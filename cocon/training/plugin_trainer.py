@@ -8,10 +8,10 @@ from torch import Tensor
 
 from cocon.data.clips import Clips
 from cocon.losses.cocon import CoConLoss
-from cocon.training.gradient_cache import Outputs
+from cocon.training.gradient_cache import GradientCache, MakeInputs
 from cocon.training.plugin_updates import PluginUpdates
-from cocon.training.step import Part
 from cocon.training.trainer import Trainer
+from cocon.training.view_networks import Outputs
 
 
 def trainer_class(loss: CoConLoss) -> type[Trainer]:
@@ -29,37 +29,26 @@ class PluginTrainer(Trainer):
         super().__init__(*arguments, **named)
         self.callbacks = [PluginUpdates(self.loss.plugin_terms.values()), *self.callbacks]
 
-    def forward_backward(self, part: Part[Clips]) -> dict[str, Tensor]:
-        """Compute the loss with all terms, and add its gradient to the weights."""
-        if not self.loss.plugin_encodes:
-            return super().forward_backward(part)
-        (batch,) = part.batches
-        inputs = self.augment(batch, part.number, self.positions[0])
-        values = self._loss_of_inputs(batch, inputs, part.number)
-        self.backward(values["loss"], part)
-        return values
-
-    def validation_step(self, batches: Sequence[Clips], number: int) -> dict[str, Tensor]:
-        """Return the loss with all terms, without augmentation."""
-        if not self.loss.plugin_encodes:
-            return super().validation_step(batches, number)
-        (batch,) = batches
-        return self._loss_of_inputs(batch, self.plain_inputs(batch), number)
-
     def compute_loss(self, batch: Clips, outputs: Outputs, number: int) -> dict[str, Tensor]:
         """Return the terms of the outputs. All processes compute them on the same rows, and so draw alike."""
         self.seed_globally("terms", self.epoch, number)
         return super().compute_loss(batch, outputs, number)
 
-    def _loss_of_inputs(self, batch: Clips, inputs: dict[str, Tensor], number: int) -> dict[str, Tensor]:
+    def forward(
+        self, clips: Clips, inputs: Sequence[MakeInputs], number: int, cache: GradientCache | None = None
+    ) -> dict[str, Tensor]:
         """Return the terms that call the encoders themselves, together with any terms of the outputs."""
-        outputs = self.encode(inputs) if self.loss.reads_outputs(len(inputs)) else {}
+        if not self.loss.plugin_encodes:
+            return super().forward(clips, inputs, number, cache)
+        (make_inputs,) = inputs
+        by_view = make_inputs()
+        outputs = self.model([lambda: by_view]) if self.loss.reads_outputs(len(by_view)) else {}
         with self.autocast():
             # A weight that was cast for a pass under no_grad would be reused without its gradient.
             torch.set_autocast_cache_enabled(False)
-            of_inputs = self.loss.batch_terms(inputs, batch.video_id, batch.present)
+            of_inputs = self.loss.batch_terms(by_view, clips.video_id, clips.present)
         values = {"loss": of_inputs.total, **of_inputs.terms}
         if outputs:
-            values |= self.compute_loss(batch, outputs, number)
+            values |= self.compute_loss(clips, outputs, number)
             values["loss"] = of_inputs.total + values["loss"]
         return values

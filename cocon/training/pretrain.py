@@ -17,9 +17,15 @@ from cocon.config.keys_read import (
     process_settings,
 )
 from cocon.config.schema import Clip, Pretraining, Stage
-from cocon.data.clips import ClipDataset, check_crop
-from cocon.data.loader import steps_per_epoch
-from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
+from cocon.data.clips import ClipDataset
+from cocon.data.cropping import check_crop
+from cocon.data.training_videos import (
+    BestEpochVideos,
+    Selection,
+    choosing_videos,
+    select_videos,
+    steps_per_epoch,
+)
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import ConfigError
 from cocon.files import check_output, fingerprint, sha256_of

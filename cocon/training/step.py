@@ -48,7 +48,7 @@ class Part(Generic[BatchT]):
     """The batches of one loss. A step has several such parts only if it accumulates gradients.
 
     Attributes:
-        batches: this process's batches, on the CPU; only gradient caching takes more than one.
+        batches: this process's batches; more than one only with a ``global_batch_size``.
         number: counts the parts of an epoch, and so seeds their random numbers.
         count: the number of parts in its step.
         is_last: whether it ends its step.

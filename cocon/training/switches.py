@@ -86,8 +86,7 @@ class Switches:
         """Prepare a network, in place, and the device for the whole process.
 
         Activations have their channels last in any case; ``channels_last_3d`` gives the weights of the
-        convolutions the same layout, so that they are not reordered in every step. With ``compiled``
-        the process runs torch.compile's code within :meth:`stepping` only.
+        convolutions the same layout, so that they are not reordered in every step.
         """
         if device.type == "cuda":
             torch.backends.cuda.matmul.allow_tf32 = self.tf32
@@ -97,6 +96,9 @@ class Switches:
                 if parameter.dim() in (4, 5):
                     layout = torch.channels_last if parameter.dim() == 4 else torch.channels_last_3d
                     parameter.data = parameter.data.contiguous(memory_format=layout)
+
+    def compile(self, network: nn.Module) -> None:
+        """If ``compiled``, let a network run torch.compile's code, but within :meth:`stepping` only."""
         if self.compiled:
             # Every view has one size; without this the second view's size makes the code dynamic, and
             # that fails. There is one compilation per view. By blocks it would take half as long (117 s, not

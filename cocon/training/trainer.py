@@ -6,6 +6,7 @@ plugins add to the loss is in ``plugin_trainer.py``.
 """
 
 import contextlib
+import itertools
 import math
 from collections.abc import Sequence
 from functools import partial
@@ -15,30 +16,32 @@ from torch import Tensor
 
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.augmentation import Augmenter, to_network_input
-from cocon.data.clips import ClipDataset, Clips, crop_size, joined_without_views
-from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
+from cocon.data.clips import ClipDataset, Clips, joined_without_views
+from cocon.data.cropping import crop_size
 from cocon.data.order import RecordingRuns
+from cocon.data.training_videos import steps_per_epoch
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.threads import divided_threads
 from cocon.models.network import ViewNetwork
 from cocon.training.collapse import batch_statistics
-from cocon.training.gradient_cache import GradientCache, Outputs, check_caching, concatenate_outputs
+from cocon.training.gradient_cache import GradientCache, MakeInputs, Pass, check_caching
 from cocon.training.log import Row
 from cocon.training.loop import Callback, Loop, RunContext
+from cocon.training.memory import footprint_of, room_for_activations
 from cocon.training.muon import Muon
 from cocon.training.parameter_groups import parameter_groups
 from cocon.training.schedule import Schedule
 from cocon.training.step import Part
 from cocon.training.step_values import StepValues
 from cocon.training.validation import validate
-from cocon.training.view_networks import ViewNetworks, prepare_networks
+from cocon.training.view_networks import Outputs, ViewNetworks, prepare_networks
 
 
 class Trainer(Loop[Clips]):
     """Trains the networks of one or several views without labels.
 
     The loss contrasts the clips of ``batches_per_loss`` batches from each process. That is one batch, unless
-    more clips are wanted than fit into the memory: for the paper's 64, one GPU takes four batches of 16.
+    it is to see more clips than batch norm does: for the paper's 64, one GPU takes four batches of 16.
 
     Args:
         context: the device, seed, checkpoints and logs of the run.
@@ -82,7 +85,6 @@ class Trainer(Loop[Clips]):
         contrasted_batches = contrasted_clips // stage.batch_size
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
         module = prepare_networks(context, networks, loss, settings, self.clip, contrasted_batches)
-        batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         super().__init__(
             context,
             module,
@@ -93,7 +95,6 @@ class Trainer(Loop[Clips]):
             batch_size=stage.batch_size,
             accumulate=stage.accumulate,
             batches_per_loss=contrasted_batches // world.size,
-            workers=number_of_workers(settings.workers, world.device, batch_bytes),
             per_video=train.per_video,
             runs=_recording_runs(train, stage.batch_size, loss.recordings_per_batch),
             stage_name=stage_name,
@@ -101,6 +102,9 @@ class Trainer(Loop[Clips]):
         )
         # CoCLR mines positives only after as many epochs as stage 1 has.
         self.mining_starts_at = settings.stage1.whole_epochs(steps)
+        self.cache = (
+            GradientCache(networks, self.autocast, self._kept_passes()) if self.batches_per_loss > 1 else None
+        )
 
     # ------------------------------------------------------------------------------------ a step
 
@@ -115,24 +119,21 @@ class Trainer(Loop[Clips]):
 
     def forward_backward(self, part: Part[Clips]) -> dict[str, Tensor]:
         """Augment and encode the clips of one loss, compute it, and add its gradient to the weights."""
-        if self.batches_per_loss == 1:
-            (batch,) = part.batches
-            inputs = self.augment(batch, part.number, self.positions[0])
-            outputs = self.encode(inputs)
-            values = self.compute_loss(batch, outputs, part.number)
-            self.backward(values["loss"], part)
-        else:
-            # The same by gradient caching, with one batch in the memory at a time: the paper's run on a GPU.
-            augmentations = [
-                partial(self.augment, batch, part.number, position)
-                for batch, position in zip(part.batches, self.positions, strict=True)
-            ]
-            cache = GradientCache(self.networks, augmentations, self.autocast)
-            outputs = cache.forward(self.module.predicted_blocks)  # augments and encodes, without a graph
-            values = self.compute_loss(joined_without_views(part.batches), outputs, part.number)
-            self.backward(values["loss"], part)  # as far as the features
-            cache.backward()  # encodes each batch again, and passes its gradient on to the encoders
+        inputs = [
+            partial(self.augment, batch, part.number, position)
+            for batch, position in zip(part.batches, self.positions, strict=True)
+        ]
+        values = self.forward(joined_without_views(part.batches), inputs, part.number, self.cache)
+        self.backward(values["loss"], part)
+        if self.cache:  # so far, the gradient has only reached the features
+            self.cache.backward(inputs)
         return values
+
+    def forward(
+        self, clips: Clips, inputs: Sequence[MakeInputs], number: int, cache: GradientCache | None = None
+    ) -> dict[str, Tensor]:
+        """Return the values of one loss, in training or validation; see :meth:`ViewNetworks.forward`."""
+        return self.compute_loss(clips, self.model(inputs, cache), number)
 
     def augment(self, batch: Clips, number: int, position: int) -> dict[str, Tensor]:
         """Return the augmented clips x_BNCKHW by view, on the device.
@@ -143,12 +144,6 @@ class Trainer(Loop[Clips]):
         self.seed_globally("network", self.epoch, number, position)
         generator = self.generator_for("augmentation", self.epoch, number, position)
         return self.augmenter.batch(batch.views, self.world.device, generator)
-
-    def encode(self, inputs: dict[str, Tensor]) -> Outputs:
-        """Return the features z_BNDSS and the predictions p_BPDSS of each view."""
-        with self.autocast():
-            outputs: Outputs = self.model(inputs)
-        return outputs
 
     def compute_loss(self, batch: Clips, outputs: Outputs, number: int) -> dict[str, Tensor]:
         """Return the ``loss``, its unweighted terms and, in training, the statistics of the features.
@@ -170,7 +165,28 @@ class Trainer(Loop[Clips]):
             values |= batch_statistics({view: z_BNDSS for view, (z_BNDSS, _) in outputs.items()})
         return values
 
-    # ------------------------------------------------------------------- the optimiser and threads
+    # ----------------------------------------------------------- the memory, optimiser and threads
+
+    def _kept_passes(self) -> list[Pass]:
+        """Return the passes of a loss whose activations fit into the memory together."""
+        has_plugins = any(network.settings.entry.part for network in self.networks.values())
+        # With a synchronised batch norm, all processes would have to repeat the same passes.
+        if has_plugins or (self.settings.sync_batch_norm and self.world.size > 1):
+            return []
+        footprints = {
+            view: footprint_of(view, self.clip, network.settings) for view, network in self.networks.items()
+        }
+        sizes = {
+            view: self.batch_size * of_view.of_clip(self.switches.amp != "off")
+            for view, of_view in footprints.items()
+        }
+        room = room_for_activations(self.world.device, footprints.values(), max(sizes.values()))
+        kept = []
+        for batch, view in itertools.product(range(self.batches_per_loss), sizes):
+            if sizes[view] <= room:
+                room -= sizes[view]
+                kept.append(Pass(batch, view))
+        return kept
 
     def make_optimiser(self) -> torch.optim.Optimizer:
         """Return the optimiser that ``pretraining.optimiser`` names."""
@@ -196,8 +212,8 @@ class Trainer(Loop[Clips]):
 
     def validation_step(self, batches: Sequence[Clips], number: int) -> dict[str, Tensor]:
         """Return the loss and the terms of batches that are contrasted together, without augmentation."""
-        outputs = [self.encode(self.plain_inputs(batch)) for batch in batches]
-        return self.compute_loss(joined_without_views(batches), concatenate_outputs(outputs), number)
+        inputs = [partial(self.plain_inputs, batch) for batch in batches]
+        return self.forward(joined_without_views(batches), inputs, number)
 
     def plain_inputs(self, batch: Clips) -> dict[str, Tensor]:
         """Return the clips x_BNCKHW by view, on the device and without augmentation."""

@@ -1,7 +1,8 @@
 """Joins the networks of all views in the one module that a pretraining optimises and stores."""
 
-from collections.abc import Iterable, Sequence
-from typing import cast
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
 import torch
 from torch import Tensor, nn
@@ -13,11 +14,16 @@ from cocon.losses.plugin import PluginTerm
 from cocon.machine.threads import parallel_networks
 from cocon.models.network import ViewNetwork
 from cocon.models.plugin import has_plugins
+from cocon.training.devices import autocast
+from cocon.training.gradient_cache import GradientCache, MakeInputs
 from cocon.training.loop import RunContext
 from cocon.training.muon import put_taps_before_channels
 from cocon.training.seeds import derived_seed
 from cocon.training.switches import Switches
 from cocon.training.sync_norm import synchronised
+
+#: by view, the features z (B, N, D, S, S) and the predictions p (B, P, D, S, S)
+Outputs = dict[str, tuple[Tensor, Tensor]]
 
 
 class ViewNetworks(nn.Module):
@@ -26,6 +32,7 @@ class ViewNetworks(nn.Module):
     Args:
         networks: the networks by view.
         predicted_blocks: number of blocks that each predicts; 0 if the loss reads no predictions.
+        autocast: returns the context of mixed precision.
         queue: past clips for the loss, held here so that checkpoints include it; None: no queue.
         side_by_side: whether each encoder may run in a thread of its own; not with DDP or torch.compile.
         terms: the terms of plugins, whose weights are trained and resumed with the networks.
@@ -35,34 +42,61 @@ class ViewNetworks(nn.Module):
         self,
         networks: dict[str, ViewNetwork],
         predicted_blocks: int,
+        autocast: Callable[[], torch.autocast],
         queue: ClipQueue | None,
         side_by_side: bool = False,
         terms: Sequence[PluginTerm] = (),
     ) -> None:
         super().__init__()
         self.by_view = nn.ModuleDict({module_name(view): network for view, network in networks.items()})
+        self.networks = networks
         self.predicted_blocks = predicted_blocks
+        self.autocast = autocast
         self.queue = queue
         self.terms = nn.ModuleList(terms)
         self.side_by_side = side_by_side
 
-    def forward(self, inputs: dict[str, Tensor]) -> dict[str, tuple[Tensor, Tensor]]:
-        """Return the features z_BNDSS and the predictions p_BPDSS of each view's input x_BNCKHW."""
-        networks = {view: cast(ViewNetwork, self.by_view[module_name(view)]) for view in inputs}
-        if not self.side_by_side and not _encoders_may_be_random(networks.values()):
-            return {view: networks[view](x, self.predicted_blocks) for view, x in inputs.items()}
+    def forward(self, batches: Sequence[MakeInputs], cache: GradientCache | None = None) -> Outputs:
+        """The forward pass of a pretraining: encode the clips of each view, and predict their last blocks.
 
-        # Otherwise all encoders run before any aggregator.
-        if self.side_by_side:
-            encoders = [network.encode for network in networks.values()]
-            features = parallel_networks(encoders, [*inputs.values()])
-        else:  # so they draw their random numbers in the order of gradient caching
-            features = [networks[view](x, 0)[0] for view, x in inputs.items()]
-        # The aggregators run in this thread, in order: their dropout draws from one generator.
-        return {
-            view: (z, network.predict(z, self.predicted_blocks))
-            for (view, network), z in zip(networks.items(), features, strict=True)
-        }
+        Each batch gets the batch norm and the dropout that it would get on a GPU of its own.
+
+        Args:
+            batches: those of one loss.
+            cache: runs the encoders, if the activations of all batches may not fit into the memory.
+
+        Returns:
+            The outputs of all batches, concatenated.
+        """
+        features: dict[str, list[Tensor]] = defaultdict(list)
+        masks: dict[str, list[Tensor]] = defaultdict(list)
+        for number, make_inputs in enumerate(batches):
+            encoded = cache.encode(number, make_inputs()) if cache else self._encode(make_inputs())
+            for view, z_BNDSS in encoded.items():
+                features[view].append(z_BNDSS)
+                mask = self.networks[view].dropout_masks(z_BNDSS) if self.predicted_blocks else None
+                if mask is not None:
+                    masks[view].append(mask)
+
+        outputs = {}
+        for view in features:
+            z_BNDSS = _concatenated(features[view], dim=0)
+            mask = _concatenated(masks[view], dim=1) if masks[view] else None
+            with self.autocast():
+                outputs[view] = (z_BNDSS, self.networks[view].predict(z_BNDSS, self.predicted_blocks, mask))
+        return outputs
+
+    def _encode(self, inputs: dict[str, Tensor]) -> dict[str, Tensor]:
+        """Return the features z_BNDSS of each view's input x_BNCKHW."""
+        with self.autocast():
+            if not self.side_by_side:
+                return {view: self.networks[view].encode(x) for view, x in inputs.items()}
+            encoders = [self.networks[view].encode for view in inputs]
+            return dict(zip(inputs, parallel_networks(encoders, [*inputs.values()]), strict=True))
+
+
+def _concatenated(parts: list[Tensor], dim: int) -> Tensor:
+    return torch.cat(parts, dim) if len(parts) > 1 else parts[0]
 
 
 def prepare_networks(
@@ -87,6 +121,7 @@ def prepare_networks(
         ConfigError: a plugin's term cannot be built, or a batch norm cannot be synchronised.
     """
     device = context.world.device
+    switches = Switches.of(settings, device)
     with torch.random.fork_rng(devices=[]):
         torch.default_generator.manual_seed(derived_seed(context.seed, "initialise terms"))
         terms = loss.build_plugin_terms(networks)
@@ -95,7 +130,8 @@ def prepare_networks(
     may_draw = loss.plugin_encodes or _encoders_may_be_random(networks.values())
     side_by_side = is_plain_cpu and not may_draw
     predicted_blocks = clip.predicted_blocks if loss.predicts else 0
-    module = ViewNetworks(networks, predicted_blocks, loss.queue, side_by_side, terms).to(device)
+    precision = partial(autocast, device, switches.amp)
+    module = ViewNetworks(networks, predicted_blocks, precision, loss.queue, side_by_side, terms).to(device)
 
     if settings.sync_batch_norm and context.world.size > 1:
         synchronised(module.by_view, device)
@@ -103,7 +139,8 @@ def prepare_networks(
             if term.part.name in loss.of_batch:  # the others see the rows of all processes anyway
                 synchronised(term, device)
     for network in networks.values():
-        Switches.of(settings, device).apply(network, device)
+        switches.apply(network, device)
+        switches.compile(network.encoder)
         if contrasted_batches > 1 and not loss.predicts:
             # Aggregator and predictor get no gradient; DDP would wait for it. A single process leaves
             # them out too, so that its checkpoints fit the optimiser of several.

@@ -8,21 +8,12 @@ import pytest
 import torch
 
 from cocon.config.schema import Augmentation, Clip
-from cocon.data.clips import (
-    ClipDataset,
-    Crop,
-    FrameCache,
-    best_crop,
-    centre_crop,
-    clip_frames,
-    crop_at,
-    eval_windows,
-    read_windows,
-    rescale_vectors,
-    resized_crop_at,
-    scaled,
-    stride_of,
-)
+from cocon.data.clips import ClipDataset
+from cocon.data.cropping import Crop, centre_crop, crop_at, resized_crop_at, scaled
+from cocon.data.cutouts import best_crop
+from cocon.data.framing import stretched_vectors
+from cocon.data.reader import FrameCache, read_windows
+from cocon.data.windows import clip_frames, eval_windows, stride_of
 from cocon.errors import ConfigError, ShardError
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
@@ -108,7 +99,9 @@ class Ramp(ShardSet):
 @pytest.fixture
 def ramps(make_shards: MakeShards) -> dict[str, ShardSet]:
     shards = {view: make_shards(view, {"v": 9}) for view in ("rgb", "mask", "pose")}
-    return {view: Ramp([s.path for s in shard_set.shards]) for view, shard_set in shards.items()}
+    ramps = {view: Ramp([s.path for s in shard_set.shards]) for view, shard_set in shards.items()}
+    ramps["pose"].shards[0].codec = "delta"  # so that it is read as pictures
+    return ramps
 
 
 def drawn(ramps: dict[str, ShardSet], epochs: int, **settings: Any) -> list[dict[str, torch.Tensor]]:
@@ -295,14 +288,14 @@ def test_best_crop_holds_the_object(view: str, background: int, object_: int) ->
     frames = np.full((2, 24, 32, 2), background, np.uint8)
     frames[:, 15:20, 25:30] = object_
     crops = [Crop(0, 0, 10, 10), Crop(14, 20, 10, 10), Crop(5, 5, 10, 10)]
-    assert best_crop(frames, view, crops) == crops[1]
+    assert best_crop(frames, np.arange(2), view, crops) == crops[1]
 
 
 def test_best_crop_judges_crops_of_different_size_per_pixel() -> None:
     frames = np.zeros((2, 24, 32, 1), np.uint8)
     frames[:, 15:20, 25:30] = 200
     tight, all_of_it = Crop(15, 25, 5, 5), Crop(0, 0, 24, 32)
-    assert best_crop(frames, "mask", [all_of_it, tight]) == tight
+    assert best_crop(frames, np.arange(2), "mask", [all_of_it, tight]) == tight
 
 
 @pytest.mark.parametrize("area", [0.5, 0.75, 1.0])
@@ -328,6 +321,5 @@ def test_scaling_keeps_a_ramp_and_averages_when_it_shrinks() -> None:
 
 def test_flow_stretches_with_its_picture() -> None:
     flow = np.array([128, 128, 138, 118, 250, 6], np.uint8).reshape(1, 1, 3, 2)
-    crop = Crop(0, 0, height=40, width=10)
     expected = [128, 128, 128 + 20, 128 - 5, 255, 128 - 61]  # u doubles, v halves; bytes end at 255
-    assert rescale_vectors(flow, "flow", crop, 20).ravel().tolist() == expected
+    assert stretched_vectors(flow, "flow", np.float32([2, 0.5])).ravel().tolist() == expected

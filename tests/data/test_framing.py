@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from cocon.config.schema import Clip
-from cocon.data.clips import ClipReader, read_windows
 from cocon.data.framing import Box, _quantile, bounds, box_around, box_around_masks, cut_frames
+from cocon.data.reader import ClipReader, read_windows
 from cocon.errors import ShardError
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode

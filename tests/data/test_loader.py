@@ -1,30 +1,21 @@
 import multiprocessing
 import os
-import resource
 import sys
 from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, NamedTuple
+from unittest.mock import Mock
 
-import numpy as np
 import pytest
 import torch
 from torch import Tensor
-from torch.utils.data import Dataset, get_worker_info
+from torch.utils.data import Dataset
 
-from cocon.config.schema import Clip
 from cocon.data import loader as module
-from cocon.data.loader import (
-    EpochBatches,
-    Loader,
-    WorkerError,
-    clip_bytes,
-    fixed_batches,
-    number_of_workers,
-    steps_per_epoch,
-    workers_watched,
-)
+from cocon.data.loader import Loader, WorkerError, number_of_workers, workers_watched
+from cocon.data.order import EpochBatches, fixed_batches
+from cocon.data.training_videos import steps_per_epoch
 from cocon.errors import DatasetError, ShardError
 
 BATCHES = [[(0, 1), (0, 2)], [(0, 3), (0, 0)]]
@@ -46,7 +37,7 @@ class Items(Dataset[Any]):
         return 4
 
     def __getitem__(self, key: Any) -> Any:
-        number = key[1] if isinstance(key, tuple) else key
+        number = key[1]
         if self.make is not None and (made := self.make(number)) is not None:
             return made
         values = torch.full((30,), number)
@@ -56,14 +47,6 @@ class Items(Dataset[Any]):
 def fail(number: int) -> None:
     if number == 3:
         raise ShardError("video 3 is damaged", "extract it again")
-
-
-def limit(number: int) -> tuple[str, np.ndarray]:
-    """An array of a megabyte in a worker that may have half of one: a limit on files acts on it too."""
-    assert get_worker_info() is not None
-    sys.dont_write_bytecode = True  # a cut-off one would get its final name
-    resource.setrlimit(resource.RLIMIT_FSIZE, (2**19, resource.RLIM_INFINITY))
-    return "large", np.zeros(2**20, np.uint8)
 
 
 def shared_memory(patch: pytest.MonkeyPatch, megabytes: int) -> None:
@@ -82,22 +65,20 @@ def test_batches_in_their_order(workers: int) -> None:
     assert list(first.name) == ["1", "2"]
     assert second.values.tolist() == [[3] * 30, [0] * 30]
     assert second.rows["rows"][0].tolist() == [[3, 3], [0, 0]]
-    assert [item[0] for item in take_all(None, None, workers)] == ["0", "1", "2", "3"]
 
 
-@pytest.mark.parametrize("batches", [BATCHES, None])
 @pytest.mark.parametrize("workers", [0, 1])
-def test_an_error_of_the_data_set_arrives_as_it_is(workers: int, batches: Any) -> None:
+def test_an_error_of_the_data_set_arrives_as_it_is(workers: int) -> None:
     with pytest.raises(ShardError) as error:
-        take_all(fail, batches, workers)
+        take_all(fail, BATCHES, workers)
     assert (error.value.message, error.value.hint) == ("video 3 is damaged", "extract it again")
 
 
-@pytest.mark.parametrize("batches", [BATCHES, None])
-def test_too_little_shared_memory(batches: Any) -> None:
-    """Also where the worker's array would be moved there by a thread, whose error would be lost."""
+def test_too_little_shared_memory(monkeypatch: pytest.MonkeyPatch) -> None:
+    refusal = RuntimeError("unable to allocate shared memory(shm) for file </torch_7_1_0>: No space left")
+    monkeypatch.setattr(Tensor, "share_memory_", Mock(side_effect=refusal))
     with pytest.raises(WorkerError, match="too little shared memory for the workers") as error:
-        take_all(limit, batches, 1)
+        take_all(None, BATCHES, 1)
     assert "--shm-size" in error.value.hint
     assert "lower workers" in error.value.hint
 
@@ -137,15 +118,15 @@ def test_other_errors_stay_what_they_are() -> None:
 
 
 def test_said_before_anything_is_loaded(monkeypatch: pytest.MonkeyPatch) -> None:
-    """16 clips of 40 frames of 128 px in colour are 30 MiB; two batches per worker are loaded in advance."""
-    size, cpu = 16 * clip_bytes(Clip(), ["rgb"]), torch.device("cpu")
-    shared_memory(monkeypatch, 64)
+    """16 clips of 40 frames of 128 px in colour are 30 MiB; each process has two such buffers."""
+    size, cpu = 30 << 20, torch.device("cpu")
+    shared_memory(monkeypatch, 128)
     assert [number_of_workers(workers, cpu, size) for workers in (0, 1)] == [0, 1]
-    with pytest.raises(WorkerError, match=r"load up to 240 MiB in advance, and \S+ has 64 MiB free"):
+    with pytest.raises(WorkerError, match=r"load up to 300 MiB in advance, and \S+ has 128 MiB free"):
         number_of_workers(4, cpu, size)
     assert number_of_workers(4, cpu, size, at_most=True) == 1
     monkeypatch.setenv("LOCAL_WORLD_SIZE", "2")
-    with pytest.raises(WorkerError, match="load up to 480 MiB"):
+    with pytest.raises(WorkerError, match="load up to 600 MiB"):
         number_of_workers(4, cpu, size)
 
 
@@ -164,7 +145,7 @@ def test_workers_end_with_batches_that_are_loaded_once(once: bool) -> None:
         ("cuda", 1, 4000, 0),
         ("cuda", 8, 4000, 7),
         ("cuda", 64, 4000, 16),
-        ("cuda", 8, 64, 1),
+        ("cuda", 8, 128, 1),
         ("cuda", 8, 32, 0),
     ],
 )
@@ -178,9 +159,8 @@ def test_as_many_workers_as_there_are_threads_and_room_for(
 ) -> None:
     shared_memory(monkeypatch, megabytes)
     monkeypatch.setattr(torch, "get_num_threads", lambda: threads)
-    size = 16 * clip_bytes(Clip(), ["rgb"])
-    assert number_of_workers("auto", torch.device(device), size) == count
-    reduced = [f"{megabytes} MiB free; {count} are used"] if megabytes < 100 else []
+    assert number_of_workers("auto", torch.device(device), 30 << 20) == count
+    reduced = [f"{megabytes} MiB free; {count} are used"] if megabytes < 200 else []
     assert [text for text in reduced if text not in caplog.text] == []
     assert len(caplog.records) == len(reduced)
 
@@ -279,4 +259,4 @@ def test_workers_are_children_of_the_training(monkeypatch: pytest.MonkeyPatch) -
     """They end when their parent is killed. With the default of Python 3.14 that would be a fork server."""
     default = multiprocessing.context._default_context
     monkeypatch.setattr(default, "_actual_context", multiprocessing.get_context("forkserver"))
-    assert take_all(parent_process, None, 2) == [os.getpid()] * 4
+    assert torch.cat(take_all(parent_process, BATCHES, 2)).tolist() == [os.getpid()] * 4

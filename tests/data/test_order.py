@@ -4,8 +4,7 @@ from itertools import chain
 
 import pytest
 
-from cocon.data.loader import EpochBatches
-from cocon.data.order import RecordingRuns
+from cocon.data.order import EpochBatches, RecordingRuns
 
 
 def batches(lengths: list[int], epoch: int = 0, rank: int = 0, size: int = 1) -> list[list[str]]:

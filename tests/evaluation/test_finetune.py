@@ -11,7 +11,7 @@ import torch
 from cocon.classifiers.clips.logistic import softmax
 from cocon.config.schema import Finetune, Linear, LinearSgd
 from cocon.data.augmentation import to_network_input
-from cocon.data.clips import read_windows
+from cocon.data.reader import read_windows
 from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CoConError, ConfigError, ShardError

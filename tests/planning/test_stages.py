@@ -4,7 +4,7 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import Config
-from cocon.data.clips import eval_windows
+from cocon.data.windows import eval_windows
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.planning.amount import Roles, count, roles_of

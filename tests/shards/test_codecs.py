@@ -25,7 +25,7 @@ def test_delta_of_a_prediction_is_lossless_too(
     shape: tuple[int, ...], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(codecs, "_packing", codecs._packing)  # restored afterwards
-    monkeypatch.delattr(codecs, "_compiled")
+    monkeypatch.delattr(codecs, "compiled")
     codecs.pack_lightly()
     clip, read = rng.integers(0, 256, shape, np.uint8), np.empty(shape, np.uint8)
     with codecs.without_numba():

@@ -72,7 +72,8 @@ def test_evaluation_is_not_compiled_and_names_stay(context: RunContext) -> None:
     trainer.model.eval()
     with torch.no_grad():
         for batch in range(1, 3):
-            trainer.model({view: torch.rand(batch, 4, ALL[view].channels, 2, 32, 32) for view in VIEWS})
+            inputs = {view: torch.rand(batch, 4, ALL[view].channels, 2, 32, 32) for view in VIEWS}
+            trainer.model([inputs.copy])
     assert made() == before
     assert list(trainer.module.state_dict()) == names
     assert not [name for name in names if "_orig_mod" in name]

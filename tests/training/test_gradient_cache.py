@@ -1,7 +1,9 @@
+import itertools
 from contextlib import nullcontext
-from copy import deepcopy
 from functools import partial
+from pathlib import Path
 from typing import Any
+from unittest.mock import Mock, patch
 
 import pytest
 import torch
@@ -11,37 +13,109 @@ from cocon.config.schema import Loss, Network, Recipe, Stage
 from cocon.errors import ConfigError
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork
-from cocon.training.gradient_cache import GradientCache, concatenate_outputs
+from cocon.training.gradient_cache import GradientCache, Pass
+from cocon.training.memory import footprint_of
 from cocon.training.pretrain import PretrainSettings
-from tests.training.small import NETWORK, Job, assert_resumes
+from cocon.training.state import RunState
+from cocon.training.view_networks import ViewNetworks
+from tests.training import test_host_waits as host_waits
+from tests.training.small import NETWORK, Job, assert_resumes, silent_context
 
 CHANNELS = {"rgb": 3, "flow": 2}
 
 
+BATCHES = 3
+PASSES = [Pass(batch, view) for batch in range(BATCHES) for view in CHANNELS]
+
+
 def make_inputs(seed: int) -> dict[str, Tensor]:
     torch.manual_seed(seed)
-    return {view: torch.randn(2, 3, channels, 2, 32, 32).double() for view, channels in CHANNELS.items()}
+    return {view: torch.randn(2, 4, channels, 2, 32, 32).double() for view, channels in CHANNELS.items()}
 
 
-def test_the_gradient_is_that_of_all_batches_at_once_and_statistics_follow_the_first() -> None:
-    cached = nn.ModuleDict({view: ViewNetwork(count, Network(**NETWORK)) for view, count in CHANNELS.items()})
-    plain = deepcopy(cached.double())
-    loss = CoConLoss(Loss(), "cocon")
-    outputs = []
+def new_networks() -> dict[str, ViewNetwork]:
+    torch.manual_seed(0)
+    settings = Network(**NETWORK | {"dropout": 0.3})
+    return {view: ViewNetwork(channels, settings).double() for view, channels in CHANNELS.items()}
+
+
+def step(networks: dict[str, ViewNetwork], cache: GradientCache) -> list[Tensor]:
+    """Return the gradients and the statistics of batch norm after a loss over all batches."""
+    module = ViewNetworks(networks, 2, nullcontext, None)
+    batches = [partial(make_inputs, seed) for seed in range(BATCHES)]
+    CoConLoss(Loss(), "cocon")(module(batches, cache)).total.backward()
+    cache.backward(batches)
+    return [*(weight.grad for weight in module.parameters()), *module.buffers()]
+
+
+def step_keeping(kept: list[Pass]) -> list[Tensor]:
+    networks = new_networks()
+    return step(networks, GradientCache(networks, nullcontext, kept))
+
+
+def test_gradient_and_dropout_are_those_of_a_gpu_per_batch_and_statistics_follow_the_first() -> None:
+    plain = nn.ModuleDict(new_networks())
+    by_batch = []
     statistics = []
-    for seed in range(3):
-        outputs.append({view: plain[view](x, 1) for view, x in make_inputs(seed).items()})
+    for seed in range(BATCHES):
+        by_batch.append({view: plain[view](x, 2) for view, x in make_inputs(seed).items()})
         statistics.append([buffer.clone() for buffer in plain.buffers()])
-    loss(concatenate_outputs(outputs)).total.backward()
+    outputs = {
+        view: tuple(torch.cat([outputs[view][part] for outputs in by_batch]) for part in range(2))
+        for view in CHANNELS
+    }
+    CoConLoss(Loss(), "cocon")(outputs).total.backward()
+    torch.testing.assert_close(
+        step_keeping([]), [*(weight.grad for weight in plain.parameters()), *statistics[0]]
+    )
 
-    cache = GradientCache(dict(cached), [partial(make_inputs, seed) for seed in range(3)], nullcontext)
-    loss(cache.forward(1)).total.backward()
-    assert all(weight.grad is None for weight in cached["rgb"].encoder.parameters()), "no graph was kept"
-    cache.backward()
 
-    for found, expected in zip(cached.parameters(), plain.parameters(), strict=True):
-        torch.testing.assert_close(found.grad, expected.grad)
-    torch.testing.assert_close(list(cached.buffers()), statistics[0])
+@pytest.mark.parametrize("kept", [PASSES, PASSES[:3], PASSES[1::2]])
+def test_kept_activations_save_their_passes_and_change_no_bit(kept: list[Pass]) -> None:
+    with patch.object(ViewNetwork, "encode", autospec=True, side_effect=ViewNetwork.encode) as encode:
+        found = step_keeping(kept)
+    assert encode.call_count == 2 * len(PASSES) - len(kept)
+    torch.testing.assert_close(found, step_keeping([]), rtol=0, atol=0)
+
+
+@pytest.mark.parametrize("direction", ["forward", "backward"])
+@pytest.mark.parametrize("failing_pass", range(BATCHES))
+def test_a_lack_of_memory_within_a_pass_changes_no_bit(direction: str, failing_pass: int) -> None:
+    networks = new_networks()
+    passes = itertools.count()
+
+    def run_out(*_: object) -> None:
+        if next(passes) == failing_pass:
+            raise torch.OutOfMemoryError("CUDA out of memory")
+
+    # In the middle of the encoder, so that half of its statistics or gradients have changed.
+    layer = networks["flow"].encoder.stage2[0].conv1
+    if direction == "forward":
+        layer.register_forward_hook(run_out)
+    else:
+        layer.weight.register_hook(run_out)
+    cache = GradientCache(networks, nullcontext, PASSES)
+    torch.testing.assert_close(step(networks, cache), step_keeping([]), rtol=0, atol=0)
+    assert cache.kept == PASSES[:3]
+
+
+def test_a_lack_of_memory_without_kept_activations_is_an_error() -> None:
+    networks = new_networks()
+    networks["rgb"].encoder.register_forward_hook(Mock(side_effect=torch.OutOfMemoryError))
+    with pytest.raises(torch.OutOfMemoryError):
+        step(networks, GradientCache(networks, nullcontext, PASSES))
+
+
+@pytest.mark.parametrize(("passes_of_rgb", "expected"), [(0, 0), (1.1, 1), (100, 4)])
+def test_as_many_passes_keep_their_activations_as_fit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, passes_of_rgb: float, expected: int
+) -> None:
+    of_pass = 2 * footprint_of("rgb", host_waits.CLIP, host_waits.NETWORK).per_clip
+    monkeypatch.setattr("cocon.training.memory.KEPT_ON_CPU", passes_of_rgb * of_pass)
+    stage = {"batch_size": 2, "global_batch_size": 4}
+    context = silent_context(RunState(tmp_path, {}))
+    trainer = host_waits.pretraining(context, "cocon", 2, ("rgb", "flow"), stage2=stage)
+    assert trainer.cache.kept == PASSES[:expected]
 
 
 def test_a_training_resumes_in_the_middle_of_an_epoch(job: Job) -> None:

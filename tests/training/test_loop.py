@@ -77,7 +77,6 @@ def fit(tmp_path: Path) -> Any:
             section="test",
             batch_size=batch,
             accumulate=accumulate,
-            workers=0,
             schedule=Schedule("constant", rate, epochs),
             callbacks=callbacks,
         )

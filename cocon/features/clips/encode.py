@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain, groupby, pairwise
 from operator import itemgetter
-from typing import Literal, TypeVar
+from typing import Any, Literal, NamedTuple, TypeVar
 
 import numpy as np
 import torch
@@ -14,8 +14,10 @@ from torch.utils.data import Dataset
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
 from cocon.data.augmentation import mirror, normalise, to_network_input, unit_range
-from cocon.data.clips import crop_size, eval_windows, read_windows
+from cocon.data.cropping import crop_size
 from cocon.data.loader import Loader, clip_bytes, number_of_workers
+from cocon.data.reader import windows_of
+from cocon.data.windows import eval_windows
 from cocon.features.clips.frozen import frozen_windows
 from cocon.features.clips.selection import labelled_ids as labelled_ids
 from cocon.features.clips.selection import usable_videos as usable_videos
@@ -30,7 +32,6 @@ from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.training.devices import autocast
 
-Window = tuple[str, np.ndarray]
 T = TypeVar("T")
 #: At most this many cropped windows are read at once, so that memory does not grow with a video's length.
 _WINDOWS_PER_READ = 64
@@ -161,11 +162,15 @@ def _feature_function(
     return encode
 
 
-class _Windows(Dataset[tuple[str, np.ndarray]]):
-    """A data set of video ids with their windows, uint8 (W, T, C, crop, crop).
+class _Window(NamedTuple):
+    """A window of a video, or after collation several."""
 
-    A long video is divided into several items.
-    """
+    video_id: Any
+    frames: Any
+
+
+class _Windows(Dataset[_Window]):
+    """The windows of videos. A batch has those of one video, or of a part of a long one."""
 
     def __init__(
         self, shards: ShardSet, video_ids: Sequence[str], clip: Clip, corners: bool, whole_height: bool
@@ -176,20 +181,18 @@ class _Windows(Dataset[tuple[str, np.ndarray]]):
         self.whole_height = whole_height
         counts = {video: len(eval_windows(shards.videos[video].frames, clip)) for video in video_ids}
         crops = 5 if corners else 1
-        windows_per_item = max(1, _WINDOWS_PER_READ // crops)
-        self._parts = [
-            (video, slice(first, first + windows_per_item))
+        windows_per_batch = max(1, _WINDOWS_PER_READ // crops)
+        self.batches = [
+            (video, slice(first, first + windows_per_batch))
             for video, count in counts.items()
-            for first in range(0, count, windows_per_item)
+            for first in range(0, count, windows_per_batch)
         ]
-        self.max_item_length = min(windows_per_item, max(counts.values(), default=0)) * crops
+        most_windows = min(windows_per_batch, max(counts.values(), default=0)) * crops
+        self.batch_bytes = most_windows * clip_bytes(clip, shards, is_resized=whole_height)
 
-    def __len__(self) -> int:
-        return len(self._parts)
-
-    def __getitem__(self, number: int) -> tuple[str, np.ndarray]:
-        video, part = self._parts[number]
-        windows = read_windows(
+    def __getitems__(self, batch: tuple[str, slice]) -> list[_Window]:
+        video, part = batch
+        windows = windows_of(
             self.shards,
             video,
             self.clip,
@@ -198,7 +201,7 @@ class _Windows(Dataset[tuple[str, np.ndarray]]):
             whole_height=self.whole_height,
             part=part,
         )
-        return video, windows
+        return [_Window(video, window) for window in windows]
 
 
 def apply_to_windows(
@@ -237,18 +240,25 @@ def apply_to_windows(
         crop by crop. Where windows are mirrored, an output is the mean of both.
     """
     windows = _Windows(shards, video_ids, clip, crops == 10, whole_height)
-    item_bytes = windows.max_item_length * clip_bytes(clip, [shards.view])
-    loader = Loader(windows, workers=number_of_workers(workers, device, item_bytes, at_most=True))
+    loader = Loader(
+        windows,
+        windows.batches,
+        windows.batch_bytes,
+        device,
+        workers=number_of_workers(workers, device, windows.batch_bytes, at_most=True),
+        pin=True,
+        once=True,
+    )
 
-    def run_batch(batch: list[Window]) -> tuple[list[str], PendingCopy]:
-        x_u8_BTCHW = _uploaded([window for _, window in batch], device)
+    def run_batch(batch: _Window) -> tuple[list[str], PendingCopy]:
+        x_u8_BTCHW = batch.frames.to(device, non_blocking=True)  # of a signal; pictures are there already
         with torch.inference_mode():
             outputs = apply(to_network_input(x_u8_BTCHW, shards.view, clip))
             if mirrored and view_named(shards.view).is_picture:
                 x_BTCHW = mirror(unit_range(x_u8_BTCHW), shards.view)
                 mean = (outputs + apply(normalise(x_BTCHW, shards.view, clip))) / 2
                 outputs = torch.cat([mean, outputs], dim=-1) if unmirrored else mean
-            return [video for video, _ in batch], PendingCopy(outputs.float())
+            return batch.video_id, PendingCopy(outputs.float())
 
     batches = _with_lookahead(map(run_batch, prefetched(_batched(loader, batch_size))))
     rows = (row for videos, pending in batches for row in zip(videos, pending.tensor().numpy(), strict=True))
@@ -260,15 +270,6 @@ def apply_to_windows(
         yield np.frombuffer(gathered, np.float32).reshape(-1, *output.shape)
 
 
-def _uploaded(windows: Sequence[np.ndarray], device: torch.device) -> Tensor:
-    """Stack the windows and start copying them to the device."""
-    shape = (len(windows), *windows[0].shape)
-    dtype = torch.uint8 if windows[0].dtype == np.uint8 else torch.float16  # frames, or a signal
-    host = torch.empty(shape, dtype=dtype, pin_memory=device.type == "cuda")
-    np.stack(windows, out=host.numpy())
-    return host.to(device, non_blocking=True)
-
-
 def _with_lookahead(items: Iterable[T]) -> Iterator[T]:
     """Yield each item only after the next one has been produced."""
     for item, _ in pairwise(chain(items, [None])):
@@ -276,15 +277,17 @@ def _with_lookahead(items: Iterable[T]) -> Iterator[T]:
         yield item
 
 
-def _batched(videos: Iterable[tuple[str, np.ndarray]], batch_size: int) -> Iterator[list[Window]]:
+def _batched(videos: Iterable[_Window], batch_size: int) -> Iterator[_Window]:
     """Regroup the windows of consecutive videos into batches."""
-    batch: list[Window] = []
-    for video, windows_WTCHW in videos:
-        # A copy, so that a worker's shared memory is released.
-        for window_TCHW in np.asarray(windows_WTCHW).copy():
-            batch.append((video, window_TCHW))
-            if len(batch) == batch_size:
-                yield batch
-                batch = []
-    if batch:
-        yield batch
+    ids: list[str] = []
+    parts: list[Tensor] = []
+    for video in videos:
+        ids += video.video_id
+        parts.append(video.frames)
+        while len(ids) >= batch_size:
+            joined = torch.cat(parts) if len(parts) > 1 else parts[0]
+            yield _Window(ids[:batch_size], joined[:batch_size])
+            ids = ids[batch_size:]
+            parts = [joined[batch_size:]] if ids else []
+    if ids:
+        yield _Window(ids, torch.cat(parts))

@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterator, Sequence
 import numpy as np
 
 from cocon.config.schema import Clip
-from cocon.data.cropping import centre_crop, crop_size
 from cocon.data.reader import ClipReader
 from cocon.shards import ShardSet
 
@@ -35,13 +34,11 @@ def cropped_blocks(
         at_once: whether to decode the whole video first, if it fits into memory.
     """
     view = shards.view
-    size = crop_size(clip, shards.view)
     reader = ClipReader({view: shards}, clip, _CACHE_BYTES if at_once else 0)
 
     def cropped(indices: np.ndarray, box_frames: np.ndarray | None = None) -> np.ndarray:
-        frames_FHWC, rows = reader.read(video_id, indices.ravel(), slack=False, framed=box_frames)[view]
-        height, width = frames_FHWC.shape[1:3]
-        return np.asarray(centre_crop(height, width, size).of(frames_FHWC)[rows.reshape(indices.shape)])
+        frames_THWC = reader.middle(view, video_id, indices.ravel(), box_frames).pixels()
+        return frames_THWC.reshape(*indices.shape, *frames_THWC.shape[1:])
 
     for first in range(0, len(blocks_TK), _BATCH):
         blocks_BK = blocks_TK[first : first + _BATCH]

@@ -9,7 +9,7 @@ from torch import Tensor
 
 from cocon.config.schema import Network
 from cocon.data.augmentation import mirror, to_network_input
-from cocon.data.clips import read_windows
+from cocon.data.reader import read_windows
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.features.clips import encode
@@ -141,7 +141,7 @@ def test_long_videos_are_read_in_parts(
 ) -> None:
     ids = usable_videos(shards, shards.videos)
     whole = outputs(shards, ids, crops=crops)
-    monkeypatch.setattr(encode, "read_windows", spy := Mock(wraps=read_windows))
+    monkeypatch.setattr(encode, "windows_of", spy := Mock(wraps=encode.windows_of))
     monkeypatch.setattr(encode, "_WINDOWS_PER_READ", together)
     for parts, windows in zip(outputs(shards, ids, crops=crops), whole, strict=True):
         np.testing.assert_array_equal(np.sort(parts, axis=0), np.sort(windows, axis=0))

@@ -3,7 +3,7 @@ import pytest
 import torch
 
 from cocon.data.augmentation import to_network_input
-from cocon.data.clips import read_windows
+from cocon.data.reader import read_windows
 from cocon.inference.views.features import FeatureExtractor
 from cocon.shards import ShardSet
 from tests.inference.project import CLIP, Project

@@ -77,4 +77,19 @@ class Stream:
     def wait(self, other: object = None) -> None:
         pass
 
+    def record_event(self) -> "Stream":
+        return self
+
     record = wait_event = wait_stream = wait
+
+
+class Runtime:
+    """Stands for ``torch.cuda.cudart()``, whose functions return 0 for success."""
+
+    def __init__(self) -> None:
+        CARD.initialise()
+
+    def cudaHostRegister(self, *arguments: int) -> int:  # noqa: N802
+        return 0
+
+    cudaHostUnregister = cudaHostRegister

@@ -1,5 +1,6 @@
 """Makes a CPU build of torch use the simulated device. This depends on the internals of torch."""
 
+import contextlib
 import ctypes
 import sys
 from collections.abc import Callable
@@ -10,7 +11,7 @@ import torch
 from torch.utils._device import _device_constructors
 from torch.utils._pytree import tree_map_only
 
-from simulated_cuda.device import CARD, CPU, GPU, Stream
+from simulated_cuda.device import CARD, CPU, GPU, Runtime, Stream
 from simulated_cuda.rules import Call
 from simulated_cuda.tensor import CudaTensor, launch
 
@@ -65,6 +66,7 @@ def _patch_factories() -> None:
         torch.jit._builtins._register_builtin(factory, f"aten::{name}")  # Detectron2 has TorchScript
         setattr(torch, name, factory)
     torch.Tensor.pin_memory = _pinned
+    torch.Tensor.record_stream = _returning(None)
     torch.Tensor.is_pinned = lambda tensor, *_: hasattr(tensor.untyped_storage(), "is_page_locked")
 
 
@@ -118,6 +120,7 @@ def _patch_runtime() -> None:
         _exchange_device=_returning(0),
         _lazy_init=CARD.initialise,
         _maybe_exchange_device=_returning(0),
+        cudart=Runtime,
         current_device=_returning(0),
         current_stream=Stream,
         device_count=lambda: int(CARD.is_available()),
@@ -131,6 +134,7 @@ def _patch_runtime() -> None:
         memory_reserved=_returning(0),
         set_device=_returning(None),
         set_sync_debug_mode=CARD.set_sync_debug_mode,
+        stream=contextlib.nullcontext,
         synchronize=CARD.synchronize,
     )
     # A DataLoader's thread that pins the batches asks here.
