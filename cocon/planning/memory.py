@@ -27,8 +27,8 @@ CUDA_MB = 2500
 _LOADER_MB = 150
 #: The rows of a video in the lists, and in the indexes of all shards.
 _VIDEO_MB = 0.008
-#: A loader holds two batches in advance, and these are copied into pinned memory.
-_BATCHES_OF_LOADER = 4
+#: A loader has two buffers, and the training's own two count as a third.
+_BATCHES_OF_LOADER = 3
 #: A step holds this many times what it keeps for the backward pass, and inference this many times.
 _TRAINING_FACTOR = 1.6
 _INFERENCE_FACTOR = 0.6
@@ -98,15 +98,14 @@ def of_pretraining(
     process = of_tables(videos) + cache + sum(_weights(recipe, view) for view in views)
     if loaders is not None:
         return float(job.gpus * (process + CUDA_MB) + loaders * _loader(recipe, views, section.batch_size))
-    by_view = [activations(recipe, view) for view in views]
-    per_clip = sum(by_view)
-    if section.caches_gradients(
-        job.processes
-    ):  # one pass at a time, beside those that keep their activations
+    passes = [section.batch_size * activations(recipe, view) for view in views]
+    step = _TRAINING_FACTOR * sum(passes)
+    if section.caches_gradients(job.processes):  # one pass at a time, and the small ones that are kept
         batches = section.contrasted_clips(job.processes) // (section.batch_size * job.processes)
-        per_clip = min(batches * per_clip, max(by_view) + KEPT_ON_CPU / _MB / section.batch_size)
+        small = batches * sum(size for size in passes if size <= KEPT_ON_CPU / _MB)
+        step = _TRAINING_FACTOR * max(passes) + min(small, KEPT_ON_CPU / _MB)
     frames = section.contrasted_clips(job.processes) * section.accumulate * _frames(recipe, views)
-    return float(job.gpus * (process + _TRAINING_FACTOR * section.batch_size * per_clip) + frames)
+    return float(job.gpus * (process + step) + frames)
 
 
 def of_finetuning(

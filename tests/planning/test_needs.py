@@ -43,7 +43,7 @@ def test_a_training_on_the_cpu_needs_what_its_batch_takes() -> None:
     """A step of the paper was measured to take 0.5 GB, and 0.4 GB for each clip."""
     usual = needs_of(100).pretraining_mb("ucf101", "stage1", "rgb")
     halved = needs_of(100, {"recipes.r18_128.pretraining.stage1.batch_size": 8})
-    assert 8000 < usual < 12_000
+    assert 7000 < usual < 10_000
     assert usual - halved.pretraining_mb("ucf101", "stage1", "rgb") == pytest.approx(8 * 400, rel=0.2)
     assert needs_of(100, {"device": "cuda"}).pretraining_mb("ucf101", "stage1", "rgb") < 7000
 
