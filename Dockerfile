@@ -31,7 +31,7 @@ COPY . .
 RUN pip install --no-cache-dir --constraint requirements.txt --editable '.[all]' \
     && pip check
 
-# Weights, assets and compiled kernels are kept in ~/.cache; a volume there outlives the container. Anybody may write
+# Weights and assets are kept in ~/.cache; a volume there outlives the container. Anybody may write
 # there, so that `docker run --user` works; Apptainer uses the home of its user.
 RUN useradd --create-home --uid 1001 cocon && install -d -m 1777 /home/cocon /home/cocon/.cache /project
 ENV HOME=/home/cocon USER=cocon

@@ -33,7 +33,8 @@ from snakemake import cli
 from cocon.config import PROGRAM
 from cocon.config.load import load_settings
 from cocon.config.schema import Config
-from cocon.machine.gpu import Card, Survey
+from cocon.machine.gpu.check import Card
+from cocon.machine.gpu.choice import Survey
 from cocon.planning.amount import roles_of
 from cocon.planning.costs import Measured
 from cocon.planning.stages import Plan, stages_of_target, total_hours

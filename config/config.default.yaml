@@ -360,6 +360,9 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
           # the person detector: RTMDet (Lyu et al. 2022); frame: none, one person fills the frame [rtmdet-m,
           # rtmdet-tiny or frame]
           detector: rtmdet-m
+          # the detector's input: a square of 640 px, as in MMDetection, or the smallest rectangle around the scaled
+          # frame, which saves a quarter of the work at 4:3, and two fifths at 16:9 [square or rectangle]
+          padding: square
           detection_score: 0.3  # detections below this score, 0 to 1, are left out [number 0 to 1]
           persons: 10
           score: 0.3  # persons whose keypoints have a lower mean score, 0 to 1, are left out [number 0 to 1]
@@ -430,8 +433,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       warmup_epochs: 0.0  # epochs in which the learning rate rises linearly, step by step; 0: off [number ≥ 0]
       warmup_steps: 0  # steps of the optimiser, in place of warmup_epochs; 0: off [integer ≥ 0]
       clip_gradient: 0.0  # largest L2 norm of the gradient; a larger one is scaled down to it; 0: off [number ≥ 0]
-      # mixed precision: the type that convolutions compute in; auto: bf16 on a GPU that has it, off elsewhere (results
-      # are not recomputed between these two); fp16 has a loss scale [auto, bf16, fp16 or 'off']
+      # mixed precision: the type that convolutions compute in; auto: bf16 on a GPU that has it, and off elsewhere; off
+      # repeats a training that has computed in bf16; fp16 has a loss scale [auto, bf16, fp16 or 'off']
       amp: auto
       compile: false  # training steps run the networks through torch.compile; not together with amp on a CPU
       # weights of convolutions have their channels last in memory; null: on a GPU (results are not recomputed between

@@ -67,7 +67,7 @@ recipes:
       mask: &detected
         short_side: 80           # a crop of 64 px has four fifths of the height
         detectron2: {frame_short_side: 192}
-      pose: *detected
+      pose: {<<: *detected, mmpose: {padding: rectangle}}
     evaluation:
       finetune: {batch_size: 8}  # as in the authors' README
   # All other keys have their defaults. These are the main ones; config.default.yaml has all.

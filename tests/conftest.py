@@ -4,6 +4,7 @@ import gc
 import os
 import signal
 import sys
+import tempfile
 from collections.abc import Generator, Iterator
 from pathlib import Path
 
@@ -58,6 +59,10 @@ def pytest_configure(config: pytest.Config) -> None:
     os.environ["COCON_PRELOAD"] = "0"  # workflows use the server below, and start none of their own
     # Default weights come from their wheels: tests ask no other server.
     os.environ["COCON_PACKAGE_INDEX_ONLY"] = "1"
+    if "COCON_GPU_LOCKS" not in os.environ or hasattr(config, "workerinput"):  # made-up GPUs are nobody's
+        locks = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
+        os.environ["COCON_GPU_LOCKS"] = locks.name
+        config.add_cleanup(locks.cleanup)
     if config.pluginmanager.has_plugin("hypothesispytest"):  # conda's environments lack it
         _repeatable_examples()
     if sys.platform == "linux" and not hasattr(config, "workerinput"):

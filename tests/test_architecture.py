@@ -25,7 +25,6 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.installation",
     "cocon.machine.exit_status",
     "cocon.machine.gpu",
-    "cocon.machine.gpu_check",
     "cocon.machine.host",
     "cocon.machine.onnx_session",
     "cocon.migrations",

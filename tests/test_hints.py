@@ -41,7 +41,7 @@ SHOWN_BY = {
     "cocon/inference/retrieval/": "search",
     "cocon/inference/views/published.py": "embed",
     "cocon/labelling/": "suggest",
-    "cocon/machine/gpu_errors.py": "predict embed search",
+    "cocon/machine/gpu/errors.py": "predict embed search",
     "cocon/planning/": "plan",
     "cocon/planning/notice.py": "run",
     "cocon/planning/size.py": "run",

@@ -35,7 +35,7 @@ _MODULES = {
     "view-extractors": "view_extractors",
     "snakemake": "snakemake",
     "program": "tests.program",
-    "ask-torch": "cocon.machine.gpu",
+    "ask-torch": "cocon.machine.gpu.choice",
 }
 #: What a model starts to extract views and to embed texts. These have a server of their own: it imports
 #: transformers, and with it the hub's client, which would not see the ``HF_`` variables of a test.
@@ -143,7 +143,7 @@ def _prepare(command: Sequence[str]) -> None:
         _prepare_workflows()
     if command[0] == "cocon":
         preloader.import_command(command)
-    if command[0] in ("tests.program", "cocon.machine.gpu"):
+    if command[0] in ("tests.program", "cocon.machine.gpu.choice"):
         preloader.import_command(["cocon", "pretrain"])
 
 

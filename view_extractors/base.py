@@ -1,10 +1,11 @@
 """The interface of a backend: a network that several views can share, and an extractor per view."""
 
+import math
 import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
-from dataclasses import dataclass
+from dataclasses import dataclass, is_dataclass
 from itertools import compress, pairwise
 from pathlib import Path
 from typing import Any, ClassVar
@@ -13,6 +14,7 @@ import cv2
 import numpy as np
 from pydantic import BaseModel
 
+from cocon.errors import CoConError
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import Codec, FileState
 from cocon.versions import extraction_version
@@ -249,6 +251,24 @@ class Extractor(ABC):
         :meth:`prepare` and :meth:`start` have set, and nothing that :meth:`process` changes.
         """
         return result
+
+
+class NotFiniteError(CoConError):
+    """A backend has computed NaN or infinity, which would be stored as if it were a result."""
+
+
+def require_finite(*results: Any) -> None:
+    """Raise NotFiniteError unless all arrays and tensors are finite, also within lists and data classes."""
+    for result in results:
+        if isinstance(result, list | tuple):
+            require_finite(*result)
+        elif is_dataclass(result):
+            require_finite(*vars(result).values())
+        elif "float" in str(getattr(result, "dtype", "")) and not (abs(result) < math.inf).all():
+            raise NotFiniteError(
+                "the backend gives numbers that are not finite",
+                "check its weights, and a GPU with `cocon gpu`",
+            )
 
 
 def network_key(extractor: Extractor) -> tuple[type[SharedNetwork], BaseModel | None] | None:

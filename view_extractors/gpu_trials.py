@@ -1,4 +1,4 @@
-"""Small examples of what the extractors compute on a GPU; :mod:`cocon.machine.gpu_check` compares them."""
+"""Small examples of what the extractors compute on a GPU; :mod:`cocon.machine.gpu.check` compares them."""
 
 import numpy as np
 import torch
@@ -6,7 +6,7 @@ from torch import Tensor, nn
 
 from cocon.errors import AssetError
 from cocon.files import assets
-from cocon.machine.gpu_check import Trial, serve
+from cocon.machine.gpu.check import Trial, serve
 from view_extractors.flow.tvl1.on_gpu import Tvl1OnGpu
 from view_extractors.flow.tvl1.scheme import Scheme
 from view_extractors.networks.devices import half_precision, placed, stacked_on, upload
@@ -60,7 +60,8 @@ def published(device: torch.device) -> list[Tensor]:
     torch.manual_seed(0)
     sizes = {"hidden_size": 384, "num_hidden_layers": 2, "num_attention_heads": 6, "image_size": 112}
     model = transformers.AutoModel.from_config(transformers.AutoConfig.for_model("dinov2", **sizes))
-    return [model.eval().to(device)(upload(_pictures(112), device) / 255).last_hidden_state.cpu()]
+    with half_precision(device):
+        return [model.eval().to(device)(upload(_pictures(112), device) / 255).last_hidden_state.cpu()]
 
 
 TRIALS: dict[str, Trial] = {

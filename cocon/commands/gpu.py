@@ -9,9 +9,9 @@ import os
 import platform
 
 from cocon.errors import CoConError
-from cocon.machine import gpu_check
-from cocon.machine.gpu import find_gpus
-from cocon.machine.gpu_driver import driver_version
+from cocon.machine.gpu import check
+from cocon.machine.gpu.cards import device_order, driver_version
+from cocon.machine.gpu.choice import find_gpus
 from cocon.text.terminal import say
 from cocon.versions import __version__
 
@@ -28,20 +28,20 @@ def run(args: argparse.Namespace) -> None:
     Raises:
         CoConError: no GPU works, or a part fails on one.
     """
-    installed = [f"{name} {version}" for name in _PACKAGES if (version := gpu_check.version_of(name))]
+    installed = [f"{name} {version}" for name in _PACKAGES if (version := check.version_of(name))]
     say(", ".join([f"cocon {__version__}", f"Python {platform.python_version()}", *installed]))
     say(f"{platform.platform()}, NVIDIA driver {driver_version() or 'not found'}")
     say(f"CUDA_VISIBLE_DEVICES: {os.environ.get('CUDA_VISIBLE_DEVICES', 'not set') or 'empty'}")
-    gpus = find_gpus(again=True)
-    failed = 0
+    gpus = find_gpus()
     gpus.require()
     if gpus.problem:
         say(gpus.warning)
-    os.environ.update(gpus.environment())
-    for index, card in enumerate(gpus.cards):
+    os.environ.update(device_order())  # as in the survey
+    failed = 0
+    for card in gpus.cards:
         say(f"GPU {card.index}: {card}")
-        for name, part in gpu_check.PARTS.items():
-            verdict = gpu_check.verdict_of(name, index, str(card), again=True)
+        for name, part in check.PARTS.items():
+            verdict = check.verdict_of(name, card, "always")
             failed += bool(verdict.fault)
             say("\n    ".join([f"  {part.title}: {_outcome(verdict)}", *verdict.slower]))
     if failed:
@@ -51,7 +51,9 @@ def run(args: argparse.Namespace) -> None:
         )
 
 
-def _outcome(verdict: gpu_check.Verdict) -> str:
+def _outcome(verdict: check.Verdict) -> str:
     if verdict.fault:
         return f"FAILED: {verdict.fault}"
+    if verdict.half_fault:
+        return f"ok in float32 only; in half precision, {verdict.half_fault}"
     return f"not tried: {verdict.skipped}" if verdict.skipped else f"ok, {verdict.apart:.0e} from the CPU"

@@ -9,10 +9,10 @@ import os
 import shutil
 import signal
 
+from cocon.commands.lease import add_lease
 from cocon.errors import ConfigError
 from cocon.machine import slurm
-from cocon.machine.gpu_lease import become, take
-from cocon.machine.process_group import run_together
+from cocon.machine.process_group import run_on_gpus
 
 #: Snakemake sets them all to the threads of the whole job, and torch prefers MKL's to OpenMP's.
 _THREAD_VARIABLES = (
@@ -32,11 +32,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--processes", type=int, default=1, metavar="N", help="processes per node (default %(default)s)")
     add("--threads", type=int, default=1, metavar="N", help="threads per node, shared by its processes")
     add("--gpus", type=int, default=0, metavar="N", help="GPUs in total: 0, or one per process")
-    add("command_line", nargs="+", metavar="COMMAND", help="the command to run, after --")
+    add_lease(parser)
 
 
 def run(args: argparse.Namespace) -> None:
-    """Run the command and exit with its status. Outside of SLURM, a single process replaces this one.
+    """Run the command and exit with its status.
 
     Every process receives the signals itself, a run has all the remaining time to save its state, and its
     exit code 75 is passed on.
@@ -65,7 +65,4 @@ def run(args: argparse.Namespace) -> None:
             f"{args.nodes} nodes are requested, but this is not a SLURM job",
             "use `cocon run --workflow-profile profiles/slurm`, or set nodes: 1 under jobs in your settings",
         )
-    take(args.gpus)
-    if args.processes == 1:
-        become(args.command_line)
-    raise SystemExit(run_together(args.processes, args.command_line))
+    run_on_gpus(args.command_line, args.gpus, args.jobs_per_gpu, args.gpu_mb, args.processes)

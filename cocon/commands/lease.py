@@ -1,16 +1,16 @@
 """``cocon lease -- COMMAND``: run a command with GPUs that no other job of this machine uses.
 
-Without it, all jobs that start on a machine with several GPUs would use the first one. This command waits
-until enough devices are free, sets CUDA_VISIBLE_DEVICES to them, and replaces itself by the command (exec).
-The devices are free again when the command ends, in whatever way. If a user or a scheduler has already set
-CUDA_VISIBLE_DEVICES, it chooses among those. In a SLURM job without GPUs, no device is visible.
+It waits for cards with room, and sets CUDA_VISIBLE_DEVICES to them. They are free again when the command
+ends, in whatever way. If a user or a scheduler has already set CUDA_VISIBLE_DEVICES, it chooses among those.
+In a SLURM job without GPUs, no device is visible.
 """
 
 import argparse
 
 from cocon.errors import ConfigError
 from cocon.machine.forked_usage import folder_of_server
-from cocon.machine.gpu_lease import become, take
+from cocon.machine.gpu.lease import SHARES
+from cocon.machine.process_group import run_on_gpus
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -18,15 +18,24 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--gpus", type=int, default=1, metavar="N", help="number of GPUs (default %(default)s)"
     )
-    parser.add_argument("command_line", nargs="+", metavar="COMMAND", help="the command to run, after --")
+    add_lease(parser)
+
+
+def add_lease(parser: argparse.ArgumentParser) -> None:
+    """Declare what a command needs of each GPU, and the command."""
+    add = parser.add_argument
+    add("--gpu-mb", type=int, default=1000, metavar="MB", help="wait for so much free memory (default 1000)")
+    add(
+        "--jobs-per-gpu", type=int, choices=SHARES, default=1, help="share the GPU with such jobs (default 1)"
+    )
+    add("command_line", nargs="+", metavar="COMMAND", help="the command to run, after --")
 
 
 def run(args: argparse.Namespace) -> None:
-    """Replace this process by the command."""
+    """Run the command, and exit with its status."""
     if args.gpus < 0:
         raise ConfigError("--gpus must be at least 0")
-    take(args.gpus)
-    become(_forked_if_possible(args.command_line))
+    run_on_gpus(_forked_if_possible(args.command_line), args.gpus, args.jobs_per_gpu, args.gpu_mb)
 
 
 def _forked_if_possible(command: list[str]) -> list[str]:

@@ -8,7 +8,8 @@ import argparse
 import os
 
 from cocon.errors import CoConError
-from cocon.machine.gpu_lease import become, enter_step
+from cocon.machine.gpu.lease import enter_step
+from cocon.machine.process_group import become
 from cocon.machine.slurm import port_of_step
 
 #: SLURM's variable for each of torch.distributed's

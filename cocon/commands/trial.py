@@ -43,7 +43,7 @@ def run(args: argparse.Namespace) -> None:
 def _train(args: argparse.Namespace) -> None:
     import torch
 
-    from cocon.machine.gpu import describe_machine
+    from cocon.machine.gpu.choice import describe_machine
     from cocon.planning.training_steps import StepSettings, measure_training, newest_shards
     from cocon.training.devices import world
 

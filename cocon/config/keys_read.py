@@ -232,7 +232,7 @@ def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
 _NAMED_WHILE_ON = {
     "flow": ("reference_fps",),
     "mask": ("selfie.movenet.follow", "motion.preset"),
-    "pose": ("movenet.follow", "smoothing"),
+    "pose": ("movenet.follow", "mmpose.padding", "smoothing"),
 }
 
 

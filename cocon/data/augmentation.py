@@ -12,6 +12,7 @@ import torch
 from torch import Tensor
 
 from cocon.config.schema import Augmentation, Clip
+from cocon.machine.gpu.errors import why_without_triton
 from cocon.machine.host_to_device import constant, sent_together
 from cocon.machine.threads import parallel_map
 from cocon.registry.views import VIEWS, view_named
@@ -238,10 +239,8 @@ def way_on(device: torch.device) -> Augment:
         from cocon.data.augmentation_kernels import augment
 
         check(augment, device)
-    except torch.OutOfMemoryError:
-        raise
     except Exception as error:
-        reason = next(iter(str(error).splitlines()), type(error).__name__)
+        reason = why_without_triton(error)
         log.warning("clips are augmented without fused kernels, which takes longer: %s", reason)
         return by_operations
     return augment

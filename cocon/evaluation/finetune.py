@@ -335,6 +335,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
         defaults_of() | flat(unrecorded, "finetune."),
         extendable=[] if depends_on_length(settings.schedule, settings.milestones) else ["finetune"],
         code=training_code("finetune", [network.settings]),
+        in_float32=settings.amp == "off",
     )
     with state.locked():
         reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")

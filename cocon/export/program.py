@@ -55,5 +55,6 @@ clips = torch.zeros(1, {", ".join(map(str, input_shape(config, view)))}, dtype=t
 features = encoder(clips)  # (B, {config.width_of(view)})
 ```
 
-For a GPU, put what `load` returns through `torch.export.passes.move_to_device_pass(program, "cuda")`.
+For a GPU, `import torch.export.passes`, and put what `load` returns through
+`torch.export.passes.move_to_device_pass(program, "cuda")`.
 """

@@ -104,8 +104,16 @@ WEIGHTS: dict[str, Weights] = {
         megabytes=55,
     ),
     # The same networks; seven data sets of poses, among them a part of HMDB51.
-    "rtmpose-t": Weights(f"{_RTMPOSE}/rtmpose-t_{_BODY7}-026a1439_20230504.pth", "026a1439", megabytes=15),
-    "rtmpose-s": Weights(f"{_RTMPOSE}/rtmpose-s_{_BODY7}-acd4a1ef_20230504.pth", "acd4a1ef", megabytes=20),
+    "rtmpose-t": Weights(
+        f"{_RTMPOSE}/rtmpose-t_{_BODY7}-026a1439_20230504.pth",
+        "026a1439c5695f74f2e6e744427fc8190b57d630923eb772c1e9b4409a036f2f",
+        megabytes=15,
+    ),
+    "rtmpose-s": Weights(
+        f"{_RTMPOSE}/rtmpose-s_{_BODY7}-acd4a1ef_20230504.pth",
+        "acd4a1efd8f01669cadd699ce0cceeebfc0f57a008074858e0d3063110c73c94",
+        megabytes=20,
+    ),
     "rtmpose-m": Weights(
         f"{_RTMPOSE}/rtmpose-m_{_BODY7}-e48f03d0_20230504.pth",
         "e48f03d0cfe1285ee8b6d3457ac3ce33a4594a92b080053ab1ec4a7e300975f2",

@@ -20,7 +20,7 @@ from cocon import system
 from cocon.errors import CoConError
 from cocon.files import no_room
 from cocon.installation import missing_package
-from cocon.machine.gpu_errors import explain_gpu
+from cocon.machine.gpu.errors import explain_gpu
 from cocon.text.terminal import STDOUT, flush, say
 
 #: for the end of a command's help; the same for all commands

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from cocon import system
 from cocon.files import write_text
-from cocon.machine.gpu_lease import visible_devices
+from cocon.machine.gpu.cards import visible_devices
 
 _IMPORTED_IN = os.getpid()
 #: among the flags of a process in Linux's ``/proc/<pid>/stat``

@@ -38,7 +38,7 @@ from typing import Any, NoReturn
 
 from cocon import system
 from cocon.machine import forked_usage, preloader_client
-from cocon.machine.gpu_lease import visible_devices
+from cocon.machine.gpu.cards import visible_devices
 from cocon.machine.host import available_cores
 from cocon.registry.commands import all_commands
 from cocon.registry.plugins import installed_plugins

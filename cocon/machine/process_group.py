@@ -1,4 +1,4 @@
-"""Starts, signals and ends the processes that train together on one machine.
+"""Starts, signals and ends the processes of a job on one machine.
 
 torchrun would kill them 30 s after a signal, before a large state is saved, and would hide their exit status
 and their message behind its own.
@@ -17,10 +17,12 @@ import tempfile
 import time
 from collections.abc import Sequence
 from types import FrameType
-from typing import IO
+from typing import IO, NoReturn
 
 from cocon import system
 from cocon.errors import CoConError
+from cocon.machine.gpu import lease
+from cocon.machine.gpu.errors import CROWDED, sharing_jobs
 
 log = logging.getLogger(__name__)
 
@@ -35,6 +37,26 @@ _HOST = "127.0.0.1"
 _POLL_SECONDS = 0.05
 _SHOWN_BYTES = 20_000
 _Process = subprocess.Popen[bytes]
+
+
+def run_on_gpus(
+    command: Sequence[str], gpus: int, jobs_per_gpu: int, memory_mb: int, processes: int = 1
+) -> NoReturn:
+    """Lease GPUs, run a command, and exit with its status; see :func:`cocon.machine.gpu.lease.take`.
+
+    A command that runs out of memory beside other jobs is repeated alone. A single process that has its GPU
+    to itself replaces this one.
+    """
+    locks = lease.take(gpus, jobs_per_gpu, memory_mb << 20)
+    if processes == 1 and not (locks and sharing_jobs() > 1):
+        become(command)
+    status = run_together(processes, command)
+    if status != CROWDED:
+        raise SystemExit(status)
+    log.warning("the job is repeated with the GPU to itself")
+    for lock in locks:
+        lock.release()
+    run_on_gpus(command, gpus, 1, memory_mb, processes)
 
 
 def run_together(count: int, command: Sequence[str]) -> int:
@@ -141,3 +163,16 @@ def _tell(rank: int, count: int, status: int, errors: IO[bytes]) -> None:
         errors.seek(max(0, errors.seek(0, os.SEEK_END) - _SHOWN_BYTES))
         shutil.copyfileobj(errors, sys.stderr.buffer)
         sys.stderr.flush()
+
+
+def become(command: Sequence[str]) -> NoReturn:
+    """Replace this process by a command.
+
+    Raises:
+        CoConError: there is no such command.
+    """
+    log.debug("running %s", shlex.join(command))
+    try:
+        os.execvp(command[0], list(command))
+    except OSError as error:
+        raise CoConError(f"'{command[0]}' cannot be run: {error.strerror}") from error

@@ -15,7 +15,8 @@ from types import FrameType
 from cocon.errors import CoConError
 from cocon.files import write_text
 from cocon.machine.exit_status import SIGNALS
-from cocon.machine.gpu_lease import take_for_step, visible_devices
+from cocon.machine.gpu.cards import visible_devices
+from cocon.machine.gpu.lease import take_for_step
 from cocon.machine.process_group import PATIENCE
 from cocon.system import WARNING_SIGNALS, ignore_unsupported
 from cocon.text import messages

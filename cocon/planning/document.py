@@ -5,7 +5,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import Any
 
-from cocon.machine.gpu_errors import gibibytes
+from cocon.machine.gpu.errors import gibibytes
 from cocon.planning.stages import Plan, PlannedJobs, hours
 from cocon.registry.pretrainings import RANDOM
 from cocon.text.terminal import aligned

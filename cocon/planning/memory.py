@@ -71,7 +71,7 @@ def of_extraction(recipe: Recipe, views: Iterable[str], *, on_gpu: bool) -> floa
 
 def of_networks(config: Config, dataset: str) -> float:
     """Return the memory of a job that holds the encoders of all views of a data set."""
-    recipe = _with_evaluated_network(config, dataset)
+    recipe = with_evaluated_network(config, dataset)
     views = config.encoded_views_of(dataset, in_training=True)
     return _PROCESS_MB + sum(_weights(recipe, view) for view in views)
 
@@ -112,7 +112,7 @@ def of_finetuning(
     config: Config, dataset: str, protocol: str, view: str, videos: int, loaders: int | None
 ) -> float:
     """Return the memory of a protocol that trains on frames; see :func:`of_pretraining`."""
-    recipe = _with_evaluated_network(config, dataset)
+    recipe = with_evaluated_network(config, dataset)
     section = recipe.evaluation.section(protocol)
     assert isinstance(section, Finetune)
     job = config.jobs.finetune
@@ -127,7 +127,7 @@ def of_finetuning(
 
 def of_features(config: Config, dataset: str, view: str, videos: int, loaders: int | None) -> float:
     """Return the memory for computing the features of a view; see :func:`of_pretraining`."""
-    recipe = _with_evaluated_network(config, dataset)
+    recipe = with_evaluated_network(config, dataset)
     views = [MOBILENET, PARTS, MOVEMENT] if view == MOVEMENT else [view]  # one pass gives all three
     width = width_of(config, dataset, views)
     total = of_tables(videos) + _held(videos, width) + _KINDS_OF_FEATURES * _features(videos, width)
@@ -164,7 +164,7 @@ def of_time_steps(chunks: int) -> float:
 
 def width_of(config: Config, dataset: str, views: Iterable[str]) -> int:
     """Return about how many numbers describe a clip in some views together."""
-    recipe = _with_evaluated_network(config, dataset)
+    recipe = with_evaluated_network(config, dataset)
     of_encoder = recipe.network.features * (5 if recipe.clip.pooling == "temporal" else 3)
     return sum(
         of_encoder if view_named(view).is_encoded else _WIDTHS.get(view, _OTHER_WIDTH) for view in views
@@ -196,7 +196,7 @@ def _with_scores(videos: int, width: int, classes: int) -> float:
     return of_tables(videos) + _held(videos, width) + scores
 
 
-def _with_evaluated_network(config: Config, dataset: str) -> Recipe:
+def with_evaluated_network(config: Config, dataset: str) -> Recipe:
     """Return a data set's recipe, with the network of the data set that its encoders come from."""
     network = config.recipe_of(config.trained_on(dataset)).network
     return config.recipe_of(dataset).model_copy(update={"network": network})

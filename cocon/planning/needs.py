@@ -11,6 +11,7 @@ from functools import cache
 
 from cocon.config.schema.jobs import GpuJob, Job
 from cocon.planning import memory, typical
+from cocon.planning.sharing import Sharing
 from cocon.registry.forms import CLIPS
 from cocon.registry.published_models import published_model
 from cocon.registry.views import shards_of
@@ -39,6 +40,7 @@ class Needs:
         self._project = project
         self._config = project.config
         self._gpus = gpus
+        self.sharing = Sharing(gpus)
         self._classes = cache(self._count_classes)
         self._typical_seconds = cache(self._plan_seconds)
 
@@ -80,7 +82,7 @@ class Needs:
         """Return the memory of a stage of pretraining on each of its nodes; by default for all views."""
         job = getattr(self._config.jobs, f"pretrain_{stage}")
         views = [view] if view else self._config.encoded_views_of(dataset, in_training=True)
-        loaders = self._gpus.loaders(job, job.gpus)
+        loaders = self._gpus.loaders(self.sharing.of_pretraining(dataset, stage, view).threads, job.gpus)
         estimate = memory.of_pretraining(self._config, dataset, stage, views, self._videos(dataset), loaders)
         return self._unless_set(job, self._gpus.of_job(job.gpus), estimate)
 
@@ -88,9 +90,8 @@ class Needs:
         """Return the memory of a protocol that trains on the frames of a view."""
         job = self._config.jobs.finetune
         videos = self._videos(dataset)
-        estimate = memory.of_finetuning(
-            self._config, dataset, protocol, view, videos, self._gpus.loaders(job)
-        )
+        loaders = self._gpus.loaders(self.sharing.of_finetuning(dataset, protocol, view).threads)
+        estimate = memory.of_finetuning(self._config, dataset, protocol, view, videos, loaders)
         return self._unless_set(job, self._gpus.of_job(), estimate)
 
     def tried_finetuning_mb(self, dataset: str, training: str) -> int:
@@ -105,7 +106,7 @@ class Needs:
         """Return the memory for computing the features of a view, of clips or of time steps."""
         job = self._config.jobs.features
         gpus = self._gpus.of_features(view)
-        loaders = self._gpus.loaders(job) if gpus else None
+        loaders = self._gpus.loaders(self._gpus.threads(job)) if gpus else None
         if self._config.datasets[dataset].form == CLIPS:
             estimate = memory.of_features(self._config, dataset, view, self._videos(dataset), loaders)
         else:

@@ -29,7 +29,7 @@ from cocon.errors import ShardError
 from cocon.evaluation.finetune import ClassifierTrainer
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips
 from cocon.losses.cocon import canonical_order
-from cocon.machine.gpu_errors import sized_by
+from cocon.machine.gpu.errors import sized_by
 from cocon.models.classifier import Classifier
 from cocon.planning.costs import Measured, Step
 from cocon.registry.pretrainings import PRESETS, STAGE1

@@ -54,7 +54,7 @@ class Backend:
 
     @property
     def gpu_part(self) -> str:
-        """The entry of :data:`cocon.machine.gpu_check.PARTS` that tests a GPU for this backend."""
+        """The entry of :data:`cocon.machine.gpu.check.PARTS` that tests a GPU for this backend."""
         return {"tvl1": "flow", "movenet": "persons"}.get(self.network or self.name, "convolutions")
 
     def may_use_gpu(self, device: str) -> bool:

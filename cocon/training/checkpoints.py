@@ -9,7 +9,7 @@ from typing import Any
 from cocon.config.schema import Training
 from cocon.errors import CheckpointError
 from cocon.files.checked import reading
-from cocon.machine.gpu_errors import sized_by
+from cocon.machine.gpu.errors import sized_by
 from cocon.training.devices import World
 from cocon.training.log import Reporter
 from cocon.training.state import RunState

@@ -11,7 +11,8 @@ import torch
 from torch import Tensor, distributed
 
 from cocon.errors import CoConError
-from cocon.machine.gpu import choose_device
+from cocon.machine.gpu.choice import choose_device
+from cocon.machine.gpu.errors import is_out_of_memory
 from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.process_group import LISTENER, LOST
 from cocon.machine.threads import flushed_denormals
@@ -115,7 +116,7 @@ class World:
             distributed.barrier()
 
 
-def resolve_device(name: str, local_rank: int = 0) -> torch.device:
+def resolve_device(name: str, local_rank: int | None = None) -> torch.device:
     """Return the device for the encoders; ``auto`` gives a GPU if one works, and else the CPU.
 
     Raises:
@@ -151,7 +152,7 @@ def world(device: str = "auto", threads: int | None = None) -> Iterator[World]:
 @contextlib.contextmanager
 def _process_group(device: str) -> Iterator[World]:
     size = int(os.environ.get("WORLD_SIZE", "1"))
-    chosen = resolve_device(device, int(os.environ.get("LOCAL_RANK", "0")) if size > 1 else 0)
+    chosen = resolve_device(device, int(os.environ.get("LOCAL_RANK", "0")) if size > 1 else None)
     if size == 1:
         yield World(chosen)
         return
@@ -159,7 +160,7 @@ def _process_group(device: str) -> Iterator[World]:
         _meet("nccl" if chosen.type == "cuda" else "gloo", size)
         yield World(chosen, distributed.get_rank(), size)
     except RuntimeError as error:
-        if not _lost_contact(error):
+        if is_out_of_memory(error) or not _lost_contact(error):
             raise
         reason = re.sub(r"^\[\S+\] ", "", str(error).partition("\n")[0])
         raise LostContactError(

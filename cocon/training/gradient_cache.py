@@ -19,7 +19,7 @@ from torch import Tensor, nn
 from cocon.config.schema import Stage
 from cocon.errors import ConfigError
 from cocon.losses.cocon import CoConLoss
-from cocon.machine.gpu_errors import is_out_of_memory
+from cocon.machine.gpu.errors import is_out_of_memory
 from cocon.models.network import ViewNetwork
 from cocon.models.plugin import PluginEncoder
 from cocon.registry.pretrainings import TERMS

@@ -20,7 +20,7 @@ from cocon.data.loader import CutClips, Loader, number_of_workers, workers_watch
 from cocon.data.order import EpochBatches, Key, RecordingRuns
 from cocon.data.training_videos import steps_per_epoch
 from cocon.machine.debugging import attach_to_terminal
-from cocon.machine.gpu_errors import is_out_of_memory, sized_by
+from cocon.machine.gpu.errors import is_out_of_memory, sized_by
 from cocon.machine.threads import prefetched
 from cocon.training.checkpoints import Checkpoint, Checkpoints
 from cocon.training.devices import World
@@ -28,6 +28,7 @@ from cocon.training.interrupt import Decision, TrainingInterruptedError, Votes, 
 from cocon.training.log import Reporter, Row, timing_row
 from cocon.training.loggers import Loggers
 from cocon.training.meter import EpochMeter
+from cocon.training.provenance import IN_BF16
 from cocon.training.schedule import Schedule
 from cocon.training.state import RunState
 from cocon.training.step import BatchT, Optimisation, in_groups
@@ -292,6 +293,8 @@ class Loop(Optimisation[BatchT]):
         row["learning_rate"] = self.learning_rate
         clips = self.order.steps * self.order.batch_size * self.world.size
         row |= timing_row(self.meter.seconds, clips, self.world.device)
+        if self.switches.amp == "bf16":
+            row[IN_BF16] = 1
         row |= self.evaluate()
         if "validation/loss" in row:
             self._require_finite_validation(row)

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING
 
 from cocon.config.schema import Clip, Finetune, Jobs, Network, Recipe, Training
 from cocon.errors import ConfigError
-from cocon.machine.gpu import Card
-from cocon.machine.gpu_errors import free_memory, gibibytes
+from cocon.machine.gpu.check import Card
+from cocon.machine.gpu.choice import free_memory
+from cocon.machine.gpu.errors import gibibytes
 from cocon.registry.encoders import KEYPOINT_MLP
 from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named

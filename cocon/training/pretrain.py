@@ -287,6 +287,7 @@ def _state(job: PretrainJob, description: dict[str, Any]) -> RunState:
         defaults_of(),
         extendable=_extendable_sections(job),
         code=training_code(job.stage, map(job.settings.network.of, job.views), job.preset, settings.loss),
+        in_float32=settings.amp == "off",
     )
 
 

@@ -10,6 +10,8 @@ from pathlib import Path
 
 from cocon.versions import __version__
 
+#: marks the epochs of a log that were computed in bfloat16
+IN_BF16 = "bf16"
 _PACKAGES = ("torch", "numpy")
 #: the source code, as paths from this folder
 _CODE = [f"../../{name}" for name in ("cocon", "view_extractors", "workflow", "Snakefile")]

@@ -21,7 +21,7 @@ from cocon.files.checked import as_type, reading
 from cocon.migrations.networks import UNDESCRIBED, upgraded_description
 from cocon.system import copy_file
 from cocon.text.terminal import printable
-from cocon.training.provenance import provenance
+from cocon.training.provenance import IN_BF16, provenance
 from cocon.training.source_code import edited_folders
 
 _VERSION = 2
@@ -63,6 +63,8 @@ class RunState:
             differs from this one only in these lengths is continued, even if it has finished.
         code: the version of the source code, see :mod:`cocon.training.source_code`. A checkpoint from before
             an edit is not continued; it stays in its own folder, in case the edit is undone.
+        in_float32: whether the run has ``amp: off``. The description does not tell that from ``auto``, which
+            is the same on a CPU, but this run continues no checkpoint that has seen bfloat16.
     """
 
     def __init__(
@@ -74,12 +76,15 @@ class RunState:
         *,
         extendable: Sequence[str] = (),
         code: Mapping[str, str] = MappingProxyType({}),
+        in_float32: bool = False,
     ) -> None:
         self.root = Path(root)
         self.description = dict(description)
         self.key = fingerprint(self.description)
         self.code = dict(code)
-        self.folder = self.root / (fingerprint([self.key, self.code]) if code else self.key)
+        self.in_float32 = in_float32
+        name = fingerprint([self.key, self.code]) if code else self.key
+        self.folder = self.root / (fingerprint([name, "float32"]) if in_float32 else name)
         self._finished = self.root / _FINISHED / fingerprint(self.description.get("run"))
         self.keep = keep
         self.usual = {**usual, **UNDESCRIBED}
@@ -227,8 +232,13 @@ class RunState:
         return lines
 
     def _edits(self, checkpoint: Mapping[str, Any]) -> list[str]:
-        """Return a line for each folder of source code that was edited since a checkpoint was written."""
-        return [f"{folder} was edited" for folder in edited_folders(checkpoint.get("code", {}), self.code)]
+        """Return lines for what has changed since a checkpoint, but is no part of its description."""
+        lines = [f"{folder} was edited" for folder in edited_folders(checkpoint.get("code", {}), self.code)]
+        content = checkpoint["content"]
+        is_bf16 = content.get("switches", {}).get("amp") == "bf16"
+        if self.in_float32 and (is_bf16 or any(IN_BF16 in row for row in content.get("rows", ()))):
+            lines.append("amp: bf16 -> off")
+        return lines
 
     @contextlib.contextmanager
     def locked(self) -> Iterator[None]:

@@ -61,5 +61,6 @@ class StepValues:
         terms = ", ".join(f"{name} {value:.4g}" for name, value in means.items())
         raise TrainingDivergedError(
             f"the {what} is not finite in {self.place} ({terms}); videos of the batch: {', '.join(videos)}",
-            f"lower the learning_rate of {self.section}, turn amp off, or look at these videos",
+            f"lower the learning_rate of {self.section}, look at these videos, or turn amp off; "
+            "other settings start again at epoch 1",
         )

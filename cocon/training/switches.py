@@ -14,6 +14,7 @@ from torch import nn
 
 from cocon.config.schema import Pretraining, Training
 from cocon.errors import ConfigError
+from cocon.machine.gpu.check import Precision
 
 log = logging.getLogger(__name__)
 
@@ -50,7 +51,9 @@ class Switches:
         """
         gpu = device.type != "cpu"
         amp = settings.amp
-        if amp == "auto":
+        if gpu and not Precision.half:
+            amp = "off"
+        elif amp == "auto":
             amp = "bf16" if gpu and _has_bf16(device) else "off"
         elif amp == "bf16" and not _has_bf16(device):
             _say_no_bf16("GPU" if gpu else "processor")

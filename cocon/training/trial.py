@@ -1,6 +1,6 @@
 """Trainers for a few steps that save nothing.
 
-:mod:`cocon.planning.training_steps` times these steps, and :mod:`cocon.machine.gpu_check` compares them.
+:mod:`cocon.planning.training_steps` times these steps, and :mod:`cocon.machine.gpu.check` compares them.
 """
 
 import tempfile
@@ -17,11 +17,11 @@ from cocon.config.schema import Clip, Recipe
 from cocon.data.clips import ClipDataset, Clips
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
-from cocon.machine.gpu_check import serve
+from cocon.machine.gpu.check import Precision, serve
 from cocon.registry.encoders import TCN_STEPS
 from cocon.registry.pretrainings import PRESETS
 from cocon.registry.views import VIEWS, view_named
-from cocon.training.devices import World
+from cocon.training.devices import World, autocast
 from cocon.training.initialise import initial_network
 from cocon.training.log import Reporter
 from cocon.training.loggers import Loggers
@@ -127,7 +127,7 @@ def trainer_on_noise(
 
 
 def training(device: torch.device) -> list[Tensor]:
-    """Return a gradient in float32, and the losses of two steps of each optimiser in the usual precision."""
+    """Return a gradient in float32, and in the usual precision two losses of each optimiser and features."""
 
     def tiny(**settings: Any) -> tuple[Trainer, Clips]:
         # At the paper's temperature the rounding of bfloat16 would show in the loss.
@@ -141,7 +141,10 @@ def training(device: torch.device) -> list[Tensor]:
     for optimiser in ("adam", "muon"):
         trainer, clips = tiny(optimiser=optimiser)
         results.append(torch.tensor([trainer.training_step([clips]).read()["loss"] for _ in range(2)]))
-    return results
+    x_BNCKHW = trainer.plain_inputs(clips)[_VIEWS[0]]
+    network = initial_network(_VIEWS[0], trainer.networks[_VIEWS[0]].settings, 0).to(device).eval()
+    with torch.no_grad(), autocast(device, "fp16" if device.type == "cuda" and Precision.half else "off"):
+        return [*results, network.encode(x_BNCKHW).cpu()]
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ from typing import Any
 
 from snakemake.io import ancient
 
+from cocon.planning.sharing import Share
 from cocon.wiring import checked
 from cocon.wiring.session import Session
 from cocon.workflow.jobs import GIVEN_ENCODERS, Job
@@ -62,6 +63,15 @@ class Bindings:
             return cached(tuple((name, value) for name, value in wildcards.items() if name != "shard"))
 
         return with_signature(call_with)
+
+    def share_of(self, function: Callable[..., Share], field: str, **fixed: Any) -> RuleFunction:
+        """Return a function of the wildcards that gives one field of a job's share of a GPU."""
+        share = self.per_view(function, **fixed)
+        return with_signature(lambda wildcards: getattr(share(wildcards), field))
+
+    def gpu_resources(self, function: Callable[..., Share], **fixed: Any) -> dict[str, RuleFunction]:
+        """Return the resources ``jobs_per_gpu`` and ``gpu_mb``, which ``cocon lease`` gets as options."""
+        return {field: self.share_of(function, field, **fixed) for field in ("jobs_per_gpu", "gpu_mb")}
 
     def input_of(self, function: Callable[..., Job], kind: str) -> RuleFunction:
         """Return the input function for one kind of files of the job that ``function`` returns."""

@@ -82,8 +82,9 @@ class Execution:
 
 
 def speed_up_local_jobs(workflow: Any, config: Config, own_name: Callable[[str], str]) -> None:
-    """Start the jobs for a GPU first, and fork jobs from a server that has their imports."""
+    """Keep the GPUs busy, and fork jobs from a server that has their imports."""
     scheduler.prefer_gpu_jobs(workflow, own_name)
+    scheduler.share_gpus(workflow)
     scheduler.reserve_for_gpu_jobs(workflow)
     # A job of the fork server has no terminal for a debugger.
     if not config.container and not workflow.execution_settings.debug:

@@ -9,8 +9,9 @@ from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod
 
 from cocon.datasets.findings import named
-from cocon.machine.gpu import Survey, find_gpus
-from cocon.machine.gpu_driver import CONDA_CUDA, within_reach
+from cocon.machine.gpu.builds import CONDA_CUDA
+from cocon.machine.gpu.cards import listing_of, listings, visible_devices, within_reach
+from cocon.machine.gpu.choice import Survey, find_gpus
 from cocon.machine.host import allocated_nodes, available_cores, gpu_count
 from cocon.machine.memory import memory_mb
 from cocon.planning.memory import MAY_NOT_FIT
@@ -108,6 +109,17 @@ class Machine:
         cores = self._workflow.resource_settings.cores
         if self.gpus.here and cores:
             self.gpus.cores_per_gpu = max(1, cores // self.gpus.here)
+        if self.gpus.here and "SLURM_JOB_ID" not in os.environ:
+            self._measure_cards()
+
+    def _measure_cards(self) -> None:
+        """Tell the rules the memory and the precision of the GPUs, by which small jobs share them."""
+        listed = listings()
+        of_driver = [listing_of(device, listed) for device in visible_devices()]
+        cards = (self._survey and self._survey.cards) or of_driver
+        if cards and not any(card.is_exclusive for card in of_driver):
+            self.gpus.card_mb = min(card.memory for card in cards) >> 20
+            self.gpus.has_bf16 = all(float(card.capability or 0) >= 8 for card in cards)
 
     def limit_memory(self) -> None:
         """Let local jobs run together only while they fit into the memory, or into that of ``--resources``.

@@ -40,6 +40,7 @@ class Job:
         ignored_inputs: returns the kinds of inputs to leave out, since newer ones must not repeat the job.
         ancient_inputs: returns the kinds that likewise must not repeat it, but that it needs if it does run.
         code: the version of the source code whose edits would change the results.
+        outdated: returns why finished results do not follow a setting that ``depends`` cannot show, or "".
         is_training: whether finished results are so costly that they are kept until new ones are complete.
         caches: files from which the job takes over its former work, unless it is forced.
         rows: what messages call the rows of its table of videos.
@@ -59,6 +60,7 @@ class Job:
     ignored_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_inputs, compare=False)
     ancient_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_inputs, compare=False)
     code: CodeVersion = field(default_factory=dict)
+    outdated: Callable[[], str] = field(default=str, compare=False)
     is_training: bool = False
     caches: Sequence[Path] = ()
     rows: str = "videos"

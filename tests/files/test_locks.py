@@ -6,13 +6,14 @@ import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock, locks
 from cocon.files.locks import hold
-from cocon.machine import gpu_lease
+from cocon.machine.gpu import lease
 from cocon.workflow.checks.locks import SHARED, RunLocks
 
 NUMBERS = (errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP)
@@ -79,14 +80,19 @@ def test_without_flock_a_workflow_runs(lustre: Path) -> None:
         RunLocks(lustre).lock(SHARED)
 
 
+def lease_of(folder: Path) -> tuple[str, list[locks.Lock]]:
+    with mock.patch.dict(os.environ, COCON_GPU_LOCKS=str(folder), CUDA_VISIBLE_DEVICES="0,1"):
+        held = lease.take(1)
+        return os.environ["CUDA_VISIBLE_DEVICES"], held
+
+
 def test_without_flock_no_device_is_given_twice(lustre: Path) -> None:
-    first = gpu_lease.acquire(1, ["0", "1"], lustre / "gpus")
-    second = gpu_lease.acquire(1, ["0", "1"], lustre / "gpus")
-    assert (list(first), list(second)) == (["0"], ["1"])
-    first["0"].release()
-    third = gpu_lease.acquire(1, ["0", "1"], lustre / "gpus")
-    assert list(third) == ["0"]
-    for lock in (second | third).values():
+    (first, of_first), (second, of_second) = lease_of(lustre), lease_of(lustre)
+    for lock in of_first:
+        lock.release()
+    third, of_third = lease_of(lustre)
+    assert (first, second, third) == ("0", "1", "0")
+    for lock in of_second + of_third:
         lock.release()
 
 
@@ -99,8 +105,8 @@ def test_where_nothing_has_locks_runs_go_on_and_gpus_are_not_shared(
         pass
     assert not (lustre / "x.lock").exists()
     assert "concurrent runs are not prevented" in capsys.readouterr().err
-    with pytest.raises(CoConError, match="no folder of this machine supports locks"):
-        gpu_lease.acquire(1, ["0"], lustre / "gpus")
+    with pytest.raises(CoConError, match="has no locks"):
+        lease_of(lustre)
 
 
 def test_a_file_that_vanishes_while_it_is_locked_is_made_again(

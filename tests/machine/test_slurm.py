@@ -1,11 +1,13 @@
 """The texts that SLURM's commands print; tests/slurm asks the real ones."""
 
+import os
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
 from cocon.errors import CoConError
-from cocon.machine.gpu_lease import acquire
+from cocon.machine.gpu.lease import take
 from cocon.machine.slurm import ask, keep_configuration, port_of_step
 from cocon.machine.slurm_queue import cancel_jobs
 from tests.machine.test_launch import cocon
@@ -71,10 +73,12 @@ def test_a_stopped_step_saves_its_state_and_is_not_requeued(
 def test_a_step_leaves_the_gpus_of_others_in_its_job(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     task = "CUDA_VISIBLE_DEVICES=5,6 SLURM_PROCID=0 SLURM_LOCALID=0 SLURM_STEP_NUM_TASKS=1"
     pretend(tmp_path, monkeypatch, srun=f'while [ "${{1#-}}" != "$1" ]; do shift; done; {task} "$@"')
-    other = acquire(1, ["2", "3"], tmp_path / "cocon-gpus-7")["2"]
-    job = {"SLURM_JOB_ID": "7", "CUDA_VISIBLE_DEVICES": "2,3", "TMPDIR": str(tmp_path)}
+    job = {"SLURM_JOB_ID": "7", "CUDA_VISIBLE_DEVICES": "2,3", "COCON_GPU_LOCKS": str(tmp_path)}
+    with mock.patch.dict(os.environ, job):
+        of_other = take(1)
     assert cocon("launch", "--gpus", "1", "--", "printenv", "CUDA_VISIBLE_DEVICES", **job).stdout == "6\n"
-    other.release()
+    for lock in of_other:
+        lock.release()
 
 
 def test_steps_and_jobs_on_one_node_have_their_own_ports(monkeypatch: pytest.MonkeyPatch) -> None:

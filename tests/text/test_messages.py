@@ -179,7 +179,7 @@ def test_worker_processes_show_as_much(level: int, kind: str, capfd: pytest.Capt
                 pool.submit(log.info, "info 0").result()
                 pool.submit(log.debug, "detail 0").result()
         else:
-            assert len(list(Loader(Items(), workers=1))) == 1
+            assert len(list(Loader(Items(), [[0]], workers=1))) == 1
     lines = capfd.readouterr().err.splitlines()
     assert ("info 0" in lines) == (level <= logging.INFO)
     details = [line for line in lines if re.search(r" cocon\.x \(\S*Process-\S+\): detail 0$", line)]
@@ -221,8 +221,8 @@ def test_what_a_caller_asks_for_goes_where_logging_is_set_up(
 #: where results are printed, beside the commands; also the answers of processes to their parents
 PRINTS = {
     "cocon/datasets/check.py",
-    "cocon/machine/gpu.py",
-    "cocon/machine/gpu_check.py",
+    "cocon/machine/gpu/choice.py",
+    "cocon/machine/gpu/check.py",
     "cocon/training/memory.py",
     "view_extractors/cli.py",
     "view_extractors/pipeline/estimate.py",

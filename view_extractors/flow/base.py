@@ -11,7 +11,7 @@ import numpy as np
 from cocon.config.schema import FlowExtraction
 from cocon.registry.views import FLOW_ZERO
 from cocon.video import Instant
-from view_extractors.base import EARLY_SIDE, Extractor, resize, scaled_size
+from view_extractors.base import EARLY_SIDE, Extractor, require_finite, resize, scaled_size
 from view_extractors.networks.resizing import resized
 
 if TYPE_CHECKING:
@@ -182,7 +182,11 @@ def stored_bytes(
 
     Returns:
         ``uint8`` (B, h, w, 2); the same as theirs, except for values that rounding has moved across a half.
+
+    Raises:
+        NotFiniteError: some of the flow is no number, and so has no byte.
     """
+    require_finite(flow_B2HW)
     height, width = flow_B2HW.shape[2:]
     factors = flow_B2HW.new_tensor([size[1] / width, size[0] / height])
     flow_BHW2 = resized(flow_B2HW, size, by_area=size[0] < height).permute(0, 2, 3, 1) * factors

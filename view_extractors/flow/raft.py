@@ -7,6 +7,7 @@ implementation and with its weights.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -14,7 +15,14 @@ import numpy as np
 from cocon.files.weights import WEIGHTS, load_weights
 from view_extractors.base import Resources
 from view_extractors.flow.base import FlowExtractor, stored_bytes
-from view_extractors.networks.devices import at_once, import_for, torch_device, upload
+from view_extractors.networks.devices import (
+    at_once,
+    call_in_float32,
+    half_precision,
+    import_for,
+    torch_device,
+    upload,
+)
 
 if TYPE_CHECKING:
     import torch
@@ -42,13 +50,20 @@ class Raft(FlowExtractor):
 
     def prepare(self, resources: Resources) -> None:
         """Load the network."""
+        from view_extractors.networks.folding import fold_batch_norms
+
         super().prepare(resources)
         name = f"raft_{self.options.model}"
         network = getattr(import_for(self.backend, "torchvision.models.optical_flow"), name)(weights=None)
         load_weights(network, name)
         self._device = torch_device(resources)
         self._on_gpu = self._device.type == "cuda"
-        self._network = network.eval().to(self._device)
+        self._network = network.eval()
+        fold_batch_norms(network)
+        network.to(self._device)
+        for module in network.modules():
+            if hasattr(module, "build_pyramid"):  # the correlations, which the authors keep in float32 too
+                module.build_pyramid = partial(call_in_float32, module.build_pyramid, self._device)
 
     def between(self, pictures: list[np.ndarray], scale: float = 1.0) -> list[Any]:
         """Return float flow on a CPU, and quantised flow on a GPU, from which that is less to copy."""
@@ -72,7 +87,7 @@ class Raft(FlowExtractor):
         left, right = padding(width)
         step = at_once(self._device, bytes_per_pair(height, width))
         for first in range(0, len(pictures) - 1, step):
-            with torch.inference_mode(), torch.autocast("cuda", torch.float16, enabled=self._on_gpu):
+            with torch.inference_mode(), half_precision(self._device):
                 x_TCHW = upload(pictures[first : first + step + 1], self._device).float() / 127.5 - 1
                 x_TCHW = torch.nn.functional.pad(x_TCHW, (left, right, top, bottom), mode="replicate")
                 flow = self._network(x_TCHW[:-1], x_TCHW[1:], self.options.updates)[-1]

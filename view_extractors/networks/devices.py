@@ -13,8 +13,9 @@ import numpy as np
 
 from cocon.errors import CoConError
 from cocon.installation import failed_import, how_to_install
-from cocon.machine.gpu import choose_device
-from view_extractors.base import Resources
+from cocon.machine.gpu.check import Precision
+from cocon.machine.gpu.choice import choose_device, free_memory
+from view_extractors.base import Resources, require_finite
 
 if TYPE_CHECKING:
     import torch
@@ -74,7 +75,7 @@ def uses_gpu(resources: Resources, part: str = "convolutions") -> bool:
 
 
 def torch_device(resources: Resources, part: str = "convolutions") -> torch.device:
-    """Return the device that :func:`cocon.machine.gpu.choose_device` picks, and set a CPU's threads.
+    """Return the device that :func:`cocon.machine.gpu.choice.choose_device` picks, and set a CPU's threads.
 
     Raises:
         CoConError: a GPU is requested and cannot be used.
@@ -93,7 +94,7 @@ def is_gpu(device: torch.device) -> bool:
 
 
 def placed(network: Any, device: torch.device, in_float32: Sequence[str] = ()) -> Any:
-    """Move a network to a device for inference; on a GPU its channels come last in memory.
+    """Move a network to a device for inference, with folded batch norms and, on a GPU, its channels last.
 
     Half precision has 11 bits: steps of 0.5 px at coordinates above 512, and steps between the logits of a
     heatmap that move its maximum. The last layers, from which such numbers come, cost little in float32.
@@ -102,17 +103,21 @@ def placed(network: Any, device: torch.device, in_float32: Sequence[str] = ()) -
         network: a module of torch.
         device: where it runs.
         in_float32: names of modules, at any depth, that compute in float32 even inside
-            :func:`half_precision`. The name of a list of modules stands for all its members.
+            :func:`half_precision`, and raise a NotFiniteError after an overflow, which would otherwise pass
+            for a frame without persons. The name of a list of modules stands for all its members.
     """
     import torch
 
-    network = network.eval().to(device)
+    from view_extractors.networks.folding import fold_batch_norms
+
+    fold_batch_norms(network.eval())
+    network = network.to(device)
     if is_gpu(device):
         network.to(memory_format=torch.channels_last)
     for path, module in network.named_modules():
         names = [part for part in path.split(".") if not part.isdigit()]
         if names and names[-1] in in_float32:
-            module.forward = functools.partial(_in_float32, module.forward, device)
+            module.forward = functools.partial(call_in_float32, module.forward, device)
     return network
 
 
@@ -123,14 +128,17 @@ def half_precision(device: torch.device) -> torch.autocast:
     """
     import torch
 
-    return torch.autocast(device.type, getattr(torch, _HALF), enabled=is_gpu(device))
+    return torch.autocast(device.type, getattr(torch, _HALF), enabled=is_gpu(device) and Precision.half)
 
 
-def _in_float32(forward: Callable[..., Any], device: torch.device, *inputs: Any) -> Any:
+def call_in_float32(function: Callable[..., Any], device: torch.device, *inputs: Any) -> Any:
+    """Call a function outside of :func:`half_precision`, and require a finite result."""
     import torch
 
     with torch.autocast(device.type, enabled=False):
-        return forward(*_float32(inputs))
+        result = function(*_float32(inputs))
+    require_finite(result)
+    return result
 
 
 def _float32(value: Any) -> Any:
@@ -166,13 +174,7 @@ def upload(pictures: Sequence[np.ndarray], device: torch.device) -> torch.Tensor
 
 def at_once(device: torch.device, bytes_each: int) -> int:
     """Return how many items of this size fit into one batch; on a CPU 1, because more are no faster."""
-    import torch
-
-    if device.type != "cuda":
-        return 1
-    free, _ = torch.cuda.mem_get_info(device)
-    free += torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
-    return max(1, int(_MEMORY_SHARE * free) // bytes_each)
+    return max(1, int(_MEMORY_SHARE * free_memory(device)) // bytes_each) if device.type == "cuda" else 1
 
 
 def in_parts(items: Sequence[Any] | torch.Tensor, device: torch.device, bytes_each: int) -> Iterator[Any]:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     import torch
 
 PERSON = 0
-#: the frame is scaled into a square of this side, px, and the rest is filled with grey
+#: the frame's longer side is scaled to so many px, and the rest of the input is filled with grey
 INPUT_PX = 640
 GREY = 114
 STRIDES = (8, 16, 32)
@@ -41,14 +41,18 @@ class Rtmdet:
         score: boxes below this score are left out.
         persons: largest number of boxes per frame.
         device: where it runs.
+        padding: ``square`` or ``rectangle``, see :func:`letterbox`.
     """
 
-    def __init__(self, size: str, score: float, persons: int, device: torch.device) -> None:
+    def __init__(
+        self, size: str, score: float, persons: int, device: torch.device, padding: str = "square"
+    ) -> None:
         config = f"rtmdet/rtmdet_{size}_8xb32-300e_coco.py"
         self._network = OpenMMLabNetwork("mmdet", config, f"rtmdet-{size}", device, _FLOAT32)
         self._score = score
         self._persons = persons
         self._device = device
+        self._padding = padding
 
     def __call__(self, frames: Frames) -> list[Persons]:
         """Return the persons in RGB frames of one size: without keypoints, best first."""
@@ -59,10 +63,10 @@ class Rtmdet:
         import torch
 
         height, width = frames[0].shape[:2]
-        square_BCHW, scale_2 = letterbox(frames)
+        padded_BCHW, scale_2 = letterbox(frames, self._padding)
         with torch.inference_mode():
             module = self._network.module
-            x_BCHW = self._network.normalise(square_BCHW)
+            x_BCHW = self._network.normalise(padded_BCHW)
             with half_precision(self._device):
                 scores_levels, distances_levels = module.bbox_head(module.extract_feat(x_BCHW))
             boxes_BA4, scores_BA = decode(scores_levels, distances_levels)
@@ -86,12 +90,15 @@ class Rtmdet:
         return Persons(boxes_A4[kept_P].numpy(), scores_A[kept_P].numpy())
 
 
-def letterbox(frames: Frames) -> tuple[torch.Tensor, np.ndarray]:
-    """Scale frames of one size into the upper left corner of the network's square, on their device.
+def letterbox(frames: Frames, padding: str = "square") -> tuple[torch.Tensor, np.ndarray]:
+    """Scale frames of one size into the upper left corner of the network's input, on their device.
+
+    Args:
+        frames: RGB frames.
+        padding: the input is a ``square``, or the smallest ``rectangle`` that the strides divide.
 
     Returns:
-        ``float32`` (B, 3, 640, 640), and the scale in x and y, float32 (2,): px of the square per px of the
-        frame.
+        ``float32`` (B, 3, H, W), and the scale in x and y, float32 (2,): px of the input per px of the frame.
     """
     import torch
 
@@ -103,8 +110,9 @@ def letterbox(frames: Frames) -> tuple[torch.Tensor, np.ndarray]:
         x_BCHW = rounded(resized(frames.permute(0, 3, 1, 2).float(), (rows, columns), by_area=False))
     else:
         x_BCHW = upload([cv2.resize(frame, (columns, rows)) for frame in frames], torch.device("cpu"))
-    square_BCHW = torch.nn.functional.pad(x_BCHW, (0, INPUT_PX - columns, 0, INPUT_PX - rows), value=GREY)
-    return square_BCHW.float(), np.array([columns / width, rows / height], np.float32)
+    multiple = INPUT_PX if padding == "square" else STRIDES[-1]
+    padded_BCHW = torch.nn.functional.pad(x_BCHW, (0, -columns % multiple, 0, -rows % multiple), value=GREY)
+    return padded_BCHW.float(), np.array([columns / width, rows / height], np.float32)
 
 
 def decode(
@@ -118,7 +126,7 @@ def decode(
             to the left, up, right and down, px.
 
     Returns:
-        x1, y1, x2, y2 (B, A, 4) in px of the network's square, and probabilities (B, A).
+        x1, y1, x2, y2 (B, A, 4) in px of the network's input, and probabilities (B, A).
     """
     import torch
 

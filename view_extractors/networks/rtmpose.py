@@ -14,7 +14,14 @@ import numpy as np
 
 from cocon.config.schema import MmposeParameters
 from view_extractors.base import Resources, SharedNetwork
-from view_extractors.networks.devices import half_precision, in_parts, is_gpu, stacked_on, torch_device
+from view_extractors.networks.devices import (
+    call_in_float32,
+    half_precision,
+    in_parts,
+    is_gpu,
+    stacked_on,
+    torch_device,
+)
 from view_extractors.networks.openmmlab import OpenMMLabNetwork, import_packages
 from view_extractors.networks.persons import Persons
 from view_extractors.networks.resizing import Frames, cut_out
@@ -57,7 +64,9 @@ class RtmPose(SharedNetwork):
         self._detector: Rtmdet | None = None
         if options.detector != "frame":
             size = options.detector.removeprefix("rtmdet-")
-            self._detector = Rtmdet(size, options.detection_score, options.persons, self._device)
+            self._detector = Rtmdet(
+                size, options.detection_score, options.persons, self._device, options.padding
+            )
 
     def infer(self, frames: Sequence[np.ndarray]) -> list[Persons]:
         """Return the persons in RGB frames of one size, with keypoints."""
@@ -84,7 +93,7 @@ class RtmPose(SharedNetwork):
                 with half_precision(self._device):
                     features = module.backbone(x_NCHW)
                 # The head is small, and the places of its maxima are the result.
-                batches.append(read_bins(*module.head([level_NCHW.float() for level_NCHW in features])))
+                batches.append(read_bins(*call_in_float32(module.head, self._device, features)))
             return torch.cat(batches).cpu().numpy()
 
     def _persons(self, boxes: Persons, keypoints: Sequence[np.ndarray]) -> Persons:

@@ -20,7 +20,7 @@ from torch import Tensor
 
 from cocon.errors import AssetError
 from cocon.files.checked import reading
-from view_extractors.base import Resources
+from view_extractors.base import Resources, require_finite
 from view_extractors.networks.devices import in_parts, stacked_on, torch_device
 from view_extractors.networks.litert import Runner, import_litert
 
@@ -127,7 +127,9 @@ def on_gpu(
     def run(pictures: Sequence[np.ndarray]) -> list[np.ndarray]:
         pixels = pictures[0].shape[0] * pictures[0].shape[1] if pictures else 1
         parts = in_parts(pictures, device, bytes_per_pixel * pixels)
-        return [result for part in parts for result in work(network, stacked_on(part, device)).cpu().numpy()]
+        batches = [work(network, stacked_on(part, device)).cpu().numpy() for part in parts]
+        require_finite(batches)
+        return [result for batch in batches for result in batch]
 
     return run
 

@@ -24,7 +24,7 @@ import numpy as np
 from cocon.datasets import registry
 from cocon.datasets.published import Extent
 from cocon.errors import CoConError
-from cocon.machine.gpu import describe_machine
+from cocon.machine.gpu.choice import describe_machine
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS
 from cocon.text.repeated_options import AppendByKey

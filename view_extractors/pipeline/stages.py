@@ -17,6 +17,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from cocon.machine.gpu.check import Precision
+from cocon.machine.gpu.errors import is_out_of_memory, sized_by
 from cocon.shards import ShardWriter
 from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
@@ -28,12 +30,14 @@ from cocon.video.unchanged import with_repeats
 from view_extractors.base import (
     EARLY_SIDE,
     Extractor,
+    NotFiniteError,
     Once,
     Resources,
     SharedNetwork,
     finished,
     instants_for,
     network_key,
+    require_finite,
     work_of,
 )
 from view_extractors.pipeline.advice import Advice
@@ -224,6 +228,7 @@ class Stages:
         with contextlib.ExitStack() as stack:
             if threads > 2:  # all but the core that inference keeps busy
                 self._map = stack.enter_context(ThreadPoolExecutor(threads - 1)).map
+            stack.enter_context(sized_by(" or ".join(filter(None, map(_key_of_size, self.writers.values())))))
             stack.enter_context(self._open)
             put = stack.enter_context(written_behind(self._write, _PENDING_BYTES if self._on_gpu else depth))
             for item, batch in stack.enter_context(prefetched(self._decode(videos, spans, pending), depth)):
@@ -386,7 +391,8 @@ class Stages:
         """Apply a function to a batch, in parts that fit the GPU's memory; remember the size that fitted.
 
         The results do not change: no backend's result depends on how frames are cut into batches, and one
-        that raises keeps its state (see :meth:`view_extractors.base.Extractor.process`).
+        that raises keeps its state (see :meth:`view_extractors.base.Extractor.process`). So a part that
+        overflows in half precision can be repeated in float32.
         """
         results: list[Any] = []
         while part := batch[: self._fitting_batch_size]:
@@ -394,13 +400,18 @@ class Stages:
                 results += function(part)
                 batch = batch[len(part) :]
                 continue
-            except Exception as error:
-                torch = sys.modules.get("torch")  # only imported where a backend uses it
-                if len(part) == 1 or torch is None or not isinstance(error, torch.OutOfMemoryError):
+            except NotFiniteError:
+                if not (self._on_gpu and Precision.half):
+                    raise
+                log.warning("half precision gives numbers that are not finite; from here on, float32 is used")
+                Precision.half = False
+                continue
+            except RuntimeError as error:
+                if len(part) == 1 or not is_out_of_memory(error):
                     raise
             # The exception has been released by now, and with it the memory of the failed call.
             self._fitting_batch_size = len(part) // 2
-            torch.cuda.empty_cache()
+            sys.modules["torch"].cuda.empty_cache()
             self.progress.batches_halved(self._fitting_batch_size)
         return results
 
@@ -409,6 +420,7 @@ class Stages:
         item, frames, results = inferred
         with self._summary.at_work("inference"), item.named_in_errors("inference"):
             results_by_writer = [finished(writer_results) for writer_results in results]
+            require_finite(results_by_writer)
         with self._summary.at_work("write"), item.named_in_errors("writing"):
             if not item.spools:
                 self._open.push(item.files)
@@ -427,6 +439,15 @@ class Stages:
         else:
             self._summary.count(*item.outcome)
             self.progress.video(item.id, *item.outcome)
+
+
+def _key_of_size(extractor: Extractor) -> str:
+    """Return the setting that decides how much of a GPU's memory one frame takes; "" if there is none."""
+    if extractor.view == "flow":
+        return "extraction.flow.compute_short_side, where 0 is the full size"
+    if hasattr(extractor.options, "frame_short_side"):
+        return f"extraction.{extractor.view}.{extractor.backend}.frame_short_side"
+    return ""
 
 
 def _bytes(batch: Sequence[Instant]) -> int:

@@ -5,7 +5,8 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 
 import numpy as np
-import torch
+
+from cocon.machine.gpu.errors import is_out_of_memory
 
 #: Sixteen clips have about 20,000 tokens, which keep a large GPU busy.
 _MOST_CLIPS = 16
@@ -54,8 +55,8 @@ class ClipQueue:
         while batch := clips[len(results) : len(results) + self._batch_size]:
             try:
                 results.extend(self._encode(batch))
-            except torch.OutOfMemoryError:
-                if len(batch) == 1:
+            except RuntimeError as error:
+                if len(batch) == 1 or not is_out_of_memory(error):
                     raise
                 self._batch_size = len(batch) // 2
         return results

@@ -17,6 +17,7 @@ from torch import Tensor, nn
 
 from cocon.config.schema.published import NetworkVariant
 from cocon.files.hub import ModelFiles
+from cocon.machine.gpu.check import Precision
 from view_extractors.base import Resources
 from view_extractors.networks.devices import is_gpu, stacked_on, torch_device
 from view_extractors.published.int8 import EXACT_LAYERS
@@ -192,7 +193,7 @@ def arithmetic_of(precision: str, device: torch.device) -> torch.dtype:
     if precision == "float32":
         return torch.float32
     if is_gpu(device):
-        return torch.float16
+        return torch.float16 if Precision.half else torch.float32
     if precision == "auto" and _has_amx():  # there, bfloat16 speeds up the attention too
         return torch.bfloat16
     return torch.int8 if has_int8() else torch.float32

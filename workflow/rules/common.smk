@@ -36,6 +36,7 @@ PATHS = PROJECT.paths
 JOBS = CONFIG.jobs
 GPUS = SESSION.machine.gpus
 NEEDS = SESSION.machine.needs
+SHARING = NEEDS.sharing
 
 BINDINGS = Bindings(SESSION)
 input_of = BINDINGS.input_of
@@ -45,6 +46,8 @@ rerun_marker = BINDINGS.rerun_marker
 bind_wildcards = BINDINGS.from_wildcards
 bind_view = BINDINGS.per_view
 growing = BINDINGS.growing
+share_of = BINDINGS.share_of
+gpu_resources = BINDINGS.gpu_resources
 stored = BINDINGS.stored
 
 RESULTS = str(CONFIG.results)
@@ -58,6 +61,8 @@ DISK_MB = 1000
 # Tells the SLURM executor that the command starts its own job step, so that signals reach it. The executor
 # only checks that the resource exists; with a value, it would request at least two tasks.
 CALLS_SRUN = ""
+# The options of `cocon lease` and `cocon launch` for a job that may share its GPU, or needs much of its memory.
+LEASE = "--gpus {resources.gpu} --jobs-per-gpu {resources.jobs_per_gpu} --gpu-mb {resources.gpu_mb}"
 # Prints a log for the user, without the line in which a job notes its time and memory for the report.
 SHOW = "awk '!/ used [0-9.]* CPU s and [0-9]* MiB$/'"
 
@@ -67,6 +72,7 @@ def resources_of_training(stage):
     job = getattr(JOBS, f"pretrain_{stage}")
     return dict(
         gpu=bind_wildcards(GPUS.of_job, count=job.processes),
+        **gpu_resources(SHARING.of_pretraining, stage=stage),
         nodes=job.nodes,
         tasks=job.nodes,
         tasks_per_gpu=0,

@@ -71,7 +71,7 @@ rule pretrain_stage1:
         f"{RUN}benchmarks/pretrain/stage1_{{view}}.tsv"
     wildcard_constraints:
         view=TRAINED_VIEWS,
-    threads: bind_wildcards(GPUS.threads, job=JOBS.pretrain_stage1, count=JOBS.pretrain_stage1.gpus)
+    threads: share_of(SHARING.of_pretraining, "threads", stage="stage1")
     resources:
         **resources_of_training("stage1"),
     params:
@@ -86,7 +86,7 @@ rule pretrain_stage1:
         "Pretraining {wildcards.view} of {wildcards.dataset} alone (stage 1){params.seed}"
     shell:
         "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
-        " --gpus {resources.gpu} --"
+        f" {LEASE} --"
         " cocon pretrain {params.options:q} --manifest {input.videos:q} --shards {params.shards:q}"
         " --output-dir {params.folder:q} --log {output.curve:q} > {log:q} 2>&1 && {params.record}"
 
@@ -107,7 +107,7 @@ rule pretrain_stage2:
         f"{RUN}benchmarks/pretrain/{{pretraining}}.tsv"
     wildcard_constraints:
         pretraining=values.any_of(PRESETS),
-    threads: bind_wildcards(GPUS.threads, job=JOBS.pretrain_stage2, count=JOBS.pretrain_stage2.gpus)
+    threads: share_of(SHARING.of_pretraining, "threads", stage="stage2")
     resources:
         **resources_of_training("stage2"),
     params:
@@ -122,7 +122,7 @@ rule pretrain_stage2:
         "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining} (stage 2){params.seed}"
     shell:
         "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
-        " --gpus {resources.gpu} --"
+        f" {LEASE} --"
         " cocon pretrain {params.options:q} --manifest {input.videos:q} --shards {params.shards:q}"
         " --init {params.init:q} --output-dir {output.encoders:q} --log {output.curve:q} > {log:q} 2>&1"
         " && {params.record}"

@@ -75,9 +75,10 @@ rule finetune:
     wildcard_constraints:
         protocol=values.any_of(values.protocols_with_input(CONFIG, FRAMES)),
         view=TRAINED_VIEWS,
-    threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
+    threads: share_of(SHARING.of_finetuning, "threads")
     resources:
         **growing(mem_mb=bind_wildcards(NEEDS.finetuning_mb)),
+        **gpu_resources(SHARING.of_finetuning),
         gpu=bind_wildcards(GPUS.of_job),
         mpi=CALLS_SRUN,
         sbatch_options=bind_wildcards(GPUS.slurm_options, nodes=1, per_node=1),
@@ -91,7 +92,7 @@ rule finetune:
     message:
         "Fine-tuning {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
     shell:
-        "cocon launch --threads {threads} --gpus {resources.gpu} --"
+        f"cocon launch --threads {{threads}} {LEASE} --"
         " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"
         " --view {wildcards.view} --checkpoint {input.encoder:q} --threads {threads}"
         " --no-test --output {output.classifier:q} > {log:q} 2>&1 && {params.record}"
@@ -114,9 +115,10 @@ rule evaluate_finetuned:
     wildcard_constraints:
         protocol=values.any_of(values.protocols_with_input(CONFIG, FRAMES)),
         view=TRAINED_VIEWS,
-    threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
+    threads: share_of(SHARING.of_finetuning, "threads")
     resources:
         **growing(mem_mb=bind_wildcards(NEEDS.finetuning_mb)),
+        **gpu_resources(SHARING.of_finetuning),
         gpu=bind_wildcards(GPUS.of_job),
         disk_mb=DISK_MB,
         runtime=JOBS.finetune.runtime_minutes,
@@ -128,7 +130,7 @@ rule evaluate_finetuned:
     message:
         "Testing {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
     shell:
-        "cocon lease --gpus {resources.gpu} --"
+        f"cocon lease {LEASE} --"
         " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"
         " --view {wildcards.view} --classifier {input.classifier:q} --threads {threads}"
         " --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"

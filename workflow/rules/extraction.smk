@@ -132,7 +132,7 @@ rule download:
 CODE_FOLDER = code_for_others()
 EXTRACT = (
     "PYTHONPATH={params.code:q}${{PYTHONPATH:+:$PYTHONPATH}}"
-    " cocon lease --gpus {resources.gpu} -- {params.python} -m view_extractors"
+    f" cocon lease {LEASE} -- {{params.python}} -m view_extractors"
 )
 
 
@@ -183,6 +183,8 @@ rule extract_in_one_pass:
         **growing(mem_mb=bind_wildcards(extra_inputs.one_pass_mb)),
         runtime=JOBS.extract.runtime_minutes,
         gpu=0,
+        jobs_per_gpu=1,
+        gpu_mb=0,
     params:
         listing=bind_wildcards(extra_inputs.one_pass_listing),
         code=CODE_FOLDER,
@@ -212,9 +214,10 @@ rule extract:
         view=values.any_of(values.extracted_views(CONFIG)),
     conda:
         bind_view(extraction.environment)
-    threads: bind_view(GPUS.threads_of_extraction)
+    threads: share_of(SHARING.of_extraction, "threads")
     resources:
         **growing(mem_mb=bind_view(NEEDS.extraction_mb)),
+        **gpu_resources(SHARING.of_extraction),
         runtime=bind_view(NEEDS.minutes, rule="extract"),
         gpu=bind_view(GPUS.of_extraction),
     params:
@@ -255,9 +258,10 @@ rule extract_persons:
         dataset=values.any_of(values.extracting_persons_in_one_pass(CONFIG)),
     conda:
         bind_view(extraction.environment)
-    threads: bind_view(GPUS.threads_of_extraction)
+    threads: share_of(SHARING.of_extraction, "threads")
     resources:
         **growing(mem_mb=bind_view(NEEDS.extraction_mb)),
+        **gpu_resources(SHARING.of_extraction),
         runtime=bind_view(NEEDS.minutes, rule="extract"),
         gpu=bind_view(GPUS.of_extraction),
     params:

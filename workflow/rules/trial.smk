@@ -1,5 +1,5 @@
 # Before the long extraction of a public data set, every stage is tried on a few videos. A rule try_<name> gets
-# the resources of the rule <name>, also those of a profile.
+# the resources of the rule <name>, also those of a profile, but it is timed with a GPU to itself.
 
 TRIAL = trial.folder(PROJECT)
 TRIAL_MINUTES = 30
@@ -23,11 +23,13 @@ rule try_extract:
         f"{RESULTS}/{{dataset}}/benchmarks/trial/extract_{{view}}.tsv"
     conda:
         bind_view(extraction.environment)
-    threads: bind_view(GPUS.threads_of_extraction)
+    threads: share_of(SHARING.of_extraction, "threads")
     resources:
         **growing(mem_mb=bind_view(NEEDS.extraction_mb)),
         runtime=JOBS.extract.runtime_minutes,
         gpu=bind_view(GPUS.of_extraction),
+        jobs_per_gpu=1,
+        gpu_mb=share_of(SHARING.of_extraction, "gpu_mb"),
         timed_cores=SESSION.machine.timed_cores,
     params:
         options=options_of(trial.try_extract),

@@ -137,6 +137,11 @@ class MmposeParameters(Section):
         "rtmdet-m",
         description="the person detector: RTMDet (Lyu et al. 2022); frame: none, one person fills the frame",
     )
+    padding: Literal["square", "rectangle"] = Field(
+        "square",
+        description="the detector's input: a square of 640 px, as in MMDetection, or the smallest rectangle "
+        "around the scaled frame, which saves a quarter of the work at 4:3, and two fifths at 16:9",
+    )
     detection_score: Fraction = Field(0.3, description="detections below this score, 0 to 1, are left out")
     persons: PositiveInt = Field(
         10, description="largest number of persons per frame; those with the highest scores are kept"
@@ -179,9 +184,11 @@ class PoseExtraction(ViewExtraction):
     one_euro: OneEuroParameters = OneEuroParameters()
 
     def in_use(self) -> dict[str, Any]:
-        """Return the settings in use, without ``smoothing`` and ``follow`` while they are off."""
+        """Return the settings in use, without ``smoothing``, ``follow`` and ``padding`` at their defaults."""
         document = super().in_use()
         _without_unused_follow(document.get("movenet", {}))
         if self.smoothing == "none":
             del document["smoothing"]
+        if self.mmpose.padding == "square":
+            document.get("mmpose", {}).pop("padding", None)
         return document

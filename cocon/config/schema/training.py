@@ -158,7 +158,7 @@ class Training(Running):
     amp: Literal["auto", "bf16", "fp16", "off"] = Field(
         "auto",
         description="mixed precision: the type that convolutions compute in; auto: bf16 on a GPU that has it,"
-        " off elsewhere (results are not recomputed between these two); fp16 has a loss scale",
+        " and off elsewhere; off repeats a training that has computed in bf16; fp16 has a loss scale",
     )
     compile: bool = Field(
         False,

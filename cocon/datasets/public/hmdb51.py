@@ -32,7 +32,7 @@ _OFFICIAL = Official(
     per_class=(70, 30),
     extent=Extent(_COUNT, 630_000, (240, 320), "mpeg4"),
 )
-# The authors' account; their own server has lost the files. The hashes are those that torchvision checks; the
+# The authors' account; their own server has lost the files. Other projects record the same hashes; the
 # sizes are not published.
 _HOME = "https://huggingface.co/datasets/Serrelab/hmdb51/resolve/main"
 

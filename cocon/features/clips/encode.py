@@ -24,7 +24,8 @@ from cocon.features.clips.selection import usable_videos as usable_videos
 from cocon.features.clips.selection import videos_to_encode
 from cocon.features.clips.table import Features
 from cocon.files.checked import check_finite
-from cocon.machine.gpu_errors import sized_by
+from cocon.machine.gpu.check import Precision
+from cocon.machine.gpu.errors import sized_by
 from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.threads import divided_threads, prefetched
 from cocon.models.network import ViewNetwork, clip_statistics
@@ -70,7 +71,7 @@ def encode_videos(
         DatasetError: No video is left, or features are not finite numbers.
     """
     ids = videos_to_encode(shards, video_ids)
-    half = half and device.type == "cuda"
+    half = half and device.type == "cuda" and Precision.half
     encode = _feature_function(network, clip, device, half)
     mirrored = mirror and clip.pooling == "temporal"
     unmirrored = unmirrored and mirrored and view_named(shards.view).is_picture

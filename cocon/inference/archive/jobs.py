@@ -26,7 +26,7 @@ from cocon.inference.archive.part_files import read_finished, write_part
 from cocon.inference.archive.parts import Part, Workload, count_of_parts, divide, seconds_of
 from cocon.installation import require_slurm_executor
 from cocon.machine.exit_status import stops_raised_again
-from cocon.machine.gpu import find_gpus, warn_once
+from cocon.machine.gpu.choice import find_gpus, warn_once
 from cocon.machine.host import available_cores, put_commands_on_path
 from cocon.machine.memory import memory_mb
 from cocon.machine.storage import keep_cache_in_reach

@@ -18,7 +18,7 @@ from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.saved_model.onnx_files import Encodes, source_checksum, verified_onnx
 from cocon.inference.views.onnx_encoder import INPUT, OUTPUT, OnnxEncoder
 from cocon.inference.views.window_network import WindowClassifier, WindowModule, WindowNetwork
-from cocon.machine.gpu_errors import first_line
+from cocon.machine.gpu.errors import first_line
 from cocon.registry.encoders import TCN_STEPS
 from cocon.registry.views import view_named
 from cocon.timelines.features.network import StepNetwork

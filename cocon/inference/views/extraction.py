@@ -27,7 +27,7 @@ from cocon.files import full_disk_named, leftovers
 from cocon.inference.views.worker import Listener, Worker, new_worker
 from cocon.installation import is_installed
 from cocon.machine.exit_status import stops_postponed
-from cocon.machine.gpu import choose_device
+from cocon.machine.gpu.choice import choose_device
 from cocon.machine.host import available_cores
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.views import view_named
@@ -78,7 +78,7 @@ class Machine:
 
     @property
     def on_gpu(self) -> bool:
-        """Whether encoders run on a GPU; raises as :func:`~cocon.machine.gpu.choose_device`."""
+        """Whether encoders run on a GPU; raises as :func:`~cocon.machine.gpu.choice.choose_device`."""
         if self.device == "auto" and not is_installed("torch"):
             return False
         return choose_device(self.device, "training") != "cpu"

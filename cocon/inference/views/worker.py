@@ -17,8 +17,8 @@ from cocon import errors
 from cocon.errors import ShardError
 from cocon.files import leftovers
 from cocon.inference.views.forked_worker import ForkedProcess, may_fork
-from cocon.machine import gpu
 from cocon.machine.exit_status import stops_postponed
+from cocon.machine.gpu import choice
 from cocon.machine.host import environment_for_others
 
 log = logging.getLogger(__name__)
@@ -90,8 +90,8 @@ class Worker:
                 raise getattr(errors, reply["kind"], ShardError)(reply["error"], reply["hint"])
             if "videos" in reply:
                 listener(reply["videos"])
-            elif reply.get("logger") == gpu.log.name:
-                gpu.warn_once(reply["text"])
+            elif reply.get("logger") == choice.log.name:
+                choice.warn_once(reply["text"])
             elif reply["level"] < logging.WARNING or reply["text"] not in self.warned:
                 log.log(reply["level"], "%s", reply["text"])
                 if reply["level"] >= logging.WARNING:

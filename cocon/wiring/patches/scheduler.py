@@ -103,6 +103,24 @@ def prefer_gpu_jobs(workflow: Any, own_name: Callable[[str], str]) -> None:
 
 
 @optional()
+def share_gpus(workflow: Any) -> None:
+    """Count a job with the resource ``jobs_per_gpu`` as that fraction of its GPU.
+
+    Snakemake's resources are whole numbers, and ``gpu`` keeps its unit for clusters and a lab's own rules.
+    """
+    job_class = internal(jobs, "Job")
+    resources_of = internal(job_class, "_get_scheduler_resources")
+
+    def with_share(job: Any) -> Any:
+        resources = resources_of(job)
+        if job.dag.workflow is not workflow or not resources.get("gpu"):
+            return resources
+        return resources | {"gpu": resources["gpu"] / resources.get("jobs_per_gpu", 1)}
+
+    replace(job_class, "_get_scheduler_resources", with_share)
+
+
+@optional()
 def reserve_for_gpu_jobs(workflow: Any) -> None:
     """Keep freed cores and memory for a job whose GPU is idle, until it has enough.
 

@@ -5,15 +5,18 @@ import os
 import subprocess
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from functools import partial
 
 from cocon.config.load import dump_settings
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.manifest import TRAIN
 from cocon.errors import ConfigError
-from cocon.machine import gpu_check
-from cocon.machine.gpu import Card, Survey
-from cocon.machine.gpu_lease import visible_devices
+from cocon.machine.gpu import check
+from cocon.machine.gpu.cards import device_order, visible_devices
+from cocon.machine.gpu.check import Card
+from cocon.machine.gpu.choice import Survey, free_bytes
 from cocon.registry.backends import backend_named
 from cocon.registry.rules import rule_named
 from cocon.registry.views import view_named
@@ -41,7 +44,7 @@ class GpuWork:
         return "dataset" in self.wildcards and project.insists_on_gpu(self.wildcards["dataset"])
 
     def part(self, config: Config) -> str:
-        """Return which of :data:`cocon.machine.gpu_check.PARTS` the job computes."""
+        """Return which of :data:`cocon.machine.gpu.check.PARTS` the job computes."""
         if not rule_named(self.rule).uses_backend:
             return "training"
         view = self.wildcards.get("view", "pose")
@@ -70,39 +73,42 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
         log.warning(found.warning)
     if found.cards or not found.problem:
         log.info(f"device: {found}", extra={"device": True})
-    found.hide_unusable()
-    # The jobs number these from 0; of equal cards one is checked.
-    kinds = {str(card): index for index, card in enumerate(found.cards)}
-    can_train = True
-    busy_cards = set[str]()
-    for part in dict.fromkeys(job.part(config) for job in work):
-        for kind, index in kinds.items():
-            verdict = gpu_check.verdict_of(part, index, kind)
-            if required or any(job.insists(project) for job in work if job.part(config) == part):
-                verdict.require()
-            for line in filter(None, [verdict.warning, *verdict.slower]):
-                log.warning(line)
-            if part == "training" and verdict.fault:
-                can_train = False
-            if verdict.taken:
-                busy_cards.add(kind)
-    # This is no error: the other program may end, or be another run, for which the jobs wait.
-    for kind in sorted(busy_cards):
+    parts = dict.fromkeys((job.part(config) for job in work), required)
+    parts |= {job.part(config): True for job in work if job.insists(project)}
+    os.environ.update(device_order())  # as in the survey
+    idle = [card for card, free in free_bytes(found.cards).items() if 2 * free >= card.memory]
+    if found.cards and work and not idle:
         log.warning(
-            f"the GPU {kind} is full or busy now, and a job fails if it still is at its start; "
-            "`nvidia-smi` lists the programs that use it"
+            "other programs hold most of the GPU memory; a job waits for room, and its log names them"
         )
-    if found.cards and can_train and gpu_check.is_on():
+    faulty = {part: _faulty_cards(part, idle, log, required=insists) for part, insists in parts.items()}
+    sound = tuple(card for card in found.cards if not any(card in cards for cards in faulty.values()))
+    found = replace(found, cards=sound or found.cards)
+    found.hide_unusable()
+    if found.cards and found.cards[0] not in faulty.get("training", ()) and check.is_on():
         card = min(found.cards, key=lambda card: card.memory)  # a job may get any
         for dataset in dict.fromkeys(job.wildcards.get("dataset", "") for job in work):
             dataset_work = [job for job in work if job.wildcards.get("dataset") == dataset]
             try:
                 need = _need(project, dataset, dataset_work, card)
             except subprocess.SubprocessError as error:  # no reason to stop a run
-                log.warning(f"whether the training fits the GPU is not known: {gpu_check.last_words(error)}")
+                log.warning(f"whether the training fits the GPU is not known: {check.last_words(error)}")
                 continue
             if need and (warning := _check_fit(need, card, found, config.datasets[dataset].recipe)):
                 log.warning(warning)
+
+
+def _faulty_cards(part: str, cards: Sequence[Card], log: logging.Logger, *, required: bool) -> list[Card]:
+    """Check a part on all these cards at once. Any other card is checked by the job that gets it."""
+    with ThreadPoolExecutor() as pool:
+        verdicts = list(pool.map(partial(check.verdict_of, part), cards))
+    if required and verdicts and all(verdict.fault for verdict in verdicts):
+        verdicts[0].require()
+    for line in dict.fromkeys(
+        line for verdict in verdicts for line in (verdict.warning, *verdict.slower) if line
+    ):
+        log.warning(line)
+    return [card for card, verdict in zip(cards, verdicts, strict=True) if verdict.fault]
 
 
 def _check_fit(need: Need, smallest: Card, found: Survey, recipe: str) -> str:
@@ -142,5 +148,5 @@ def _need(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) -
 
 def _footprints(recipe: Recipe, views: Sequence[str]) -> dict[str, Footprint]:
     arguments = [dump_settings(recipe.clip), dump_settings(recipe.network), *views]
-    counted = gpu_check.answer_of("cocon.training.memory", arguments, _TIMEOUT_SECONDS)
+    counted = check.answer_of("cocon.training.memory", arguments, _TIMEOUT_SECONDS)
     return {view: Footprint(**footprint) for view, footprint in counted.items()}

@@ -92,8 +92,11 @@ class Records:
         return list(dict.fromkeys(reasons))
 
     def fault(self, job: Job) -> str:
-        """Return the mended fault that has touched a job's results, in words; "" if none has."""
-        return next(filter(None, (self._record(result).get("fault") for result in job.results)), "")
+        """Return the mended fault that has touched a job's results, or why they are outdated; else ""."""
+        faults = [self._record(result).get("fault") for result in job.results]
+        if (outdated := job.outdated()) != self._record(job.results[0]).get("accepted"):
+            faults.append(outdated)
+        return next(filter(None, faults), "")
 
     def run(self, job: Job) -> str:
         """Return the name of the last run that has made any of a job's results; "" if no record names one.
@@ -226,6 +229,8 @@ class Records:
         """Note what the record of existing results lacks, from the results themselves."""
         if touch:
             accepted = {"with": job.depends, "code": job.code, "pending": False, "gone": [], "fault": ""}
+            if outdated := job.outdated():
+                accepted["accepted"] = outdated
             self.note(job.results, accepted)
             return
         recorded = self.settings(job)

@@ -17,7 +17,7 @@ from cocon.datasets.own.subjects import Subjects, has_colours, subjects_in
 from cocon.datasets.own.table_survey import sign_of_several_labels
 from cocon.errors import ConfigError
 from cocon.files.hub import check_available
-from cocon.machine.gpu import find_gpus
+from cocon.machine.gpu.choice import find_gpus
 from cocon.registry.forms import CLIPS
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import PINNED, view_name

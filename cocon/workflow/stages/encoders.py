@@ -8,6 +8,7 @@ import os
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 from cocon.config import merged
 from cocon.config.keys_read import (
@@ -29,6 +30,7 @@ from cocon.workflow.stages.checkpoints import check_checkpoints
 from cocon.workflow.stages.distillation import teach
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
+from cocon.workflow.stages.precision import other_precision
 from cocon.workflow.stages.training_data import TrainingData
 
 
@@ -109,6 +111,12 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         training,
         read_provenance=partial(data.read_provenance, training),
         code=training_code(stage, map(recipe.network.of, views), preset, recipe.pretraining.loss),
+        outdated=partial(
+            other_precision,
+            recipe.pretraining,
+            Path(log),
+            Path(paths.encoders(dataset, run, pretraining, views)[0]),
+        ),
         is_training=True,
     )
 

@@ -41,6 +41,7 @@ from cocon.workflow.jobs import Inputs, IsForced, Job, changed_keys, chosen_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.evaluated import Cell, joined_views
 from cocon.workflow.stages.finetuning_data import FinetuningData
+from cocon.workflow.stages.precision import other_precision
 
 _NONE: Document = {}
 #: MobileNet runs once for its three views: the job of its movement fills the feature caches of these two.
@@ -234,6 +235,9 @@ def finetune(
         training,
         read_provenance=partial(data.read_provenance, training),
         code=training_code("finetune", [recipe.network.of(view)]),
+        outdated=partial(
+            other_precision, section, Path(classifier).with_suffix(".log.jsonl"), Path(classifier)
+        ),
         is_training=True,
     )
 

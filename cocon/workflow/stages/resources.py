@@ -23,12 +23,16 @@ class Gpus:
         here: the number of this machine's GPUs that the run may use.
         cluster: tells whether jobs go to a cluster, which is unknown until the planning begins.
         cores_per_gpu: the cores of a run on this machine, divided by its GPUs; 0 on a cluster.
+        card_mb: the memory of the smallest of these GPUs, if jobs may share them; otherwise 0.
+        has_bf16: whether the GPUs compute in bfloat16; unknown ones are taken to.
     """
 
     config: Config
     here: int
     cluster: Callable[[], bool]
     cores_per_gpu: int = 0
+    card_mb: int = 0
+    has_bf16: bool = True
 
     @property
     def of_run(self) -> int:
@@ -71,20 +75,9 @@ class Gpus:
         share = self.cores_per_gpu * (job.nodes if isinstance(job, PretrainingJob) else 1)
         return gpus * min(max(share, job.per_gpu // 2), _MOST_THREADS_PER_GPU)
 
-    def loaders(self, job: GpuJob, count: int = 1) -> int | None:
-        """Return the processes that load clips for the ``count`` GPUs of a job; None if it gets no GPU."""
-        return max(0, self.threads(job, count) - count) if self.of_job() else None
-
-    def threads_of_extraction(self, dataset: str, view: str = "pose") -> int:
-        """Return the threads for extracting a view.
-
-        A job leaves one of its GPU's cores to the views of the CPU, which the trainings need too.
-        """
-        job = self.config.jobs.extract
-        gpus = self.of_extraction(dataset, view)
-        if job.threads or not gpus or not self.cores_per_gpu:
-            return job.threads_with(gpus)
-        return max(1, min(job.per_gpu, self.cores_per_gpu - 1))
+    def loaders(self, threads: int, count: int = 1) -> int | None:
+        """Return the processes that load clips in a job with so many threads and GPUs; None without a GPU."""
+        return max(0, threads - count) if self.of_job() else None
 
     def slurm_options(self, nodes: int, per_node: int) -> str:
         """Return a training's options for sbatch: its GPUs, and a signal 5 minutes before its time is up.

@@ -9,7 +9,7 @@ import torch
 
 from cocon.config.schema import FlowExtraction, RcnnParameters
 from cocon.errors import CoConError
-from cocon.machine import gpu
+from cocon.machine.gpu import choice as gpu
 from view_extractors.base import Resources
 from view_extractors.flow.raft import Raft
 from view_extractors.networks.devices import (

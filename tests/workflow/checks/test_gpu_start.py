@@ -7,10 +7,10 @@ from unittest.mock import Mock
 import pytest
 
 from cocon.errors import ConfigError
-from cocon.machine import gpu_check
-from cocon.machine.gpu import Card, Survey
-from cocon.machine.gpu_check import Verdict
-from cocon.machine.gpu_lease import visible_devices
+from cocon.machine.gpu import check
+from cocon.machine.gpu.cards import visible_devices
+from cocon.machine.gpu.check import Card, Verdict
+from cocon.machine.gpu.choice import Survey
 from cocon.workflow.checks import gpu_start
 from cocon.workflow.checks.gpu_start import GpuWork, prepare_gpus
 from tests.workflow.conftest import config_with
@@ -38,8 +38,8 @@ def verdicts(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) 
     caplog.set_level(logging.INFO, "test")
     monkeypatch.setattr(os, "environ", {})
     footprint = {"weights": 0, "per_clip": 2**27, "per_clip_in_half": 2**26}
-    monkeypatch.setattr(gpu_check, "answer_of", lambda _, words, __: dict.fromkeys(words[2:], footprint))
-    monkeypatch.setattr(gpu_check, "verdict_of", asked := Mock(return_value=Verdict(apart=0.0)))
+    monkeypatch.setattr(check, "answer_of", lambda _, words, __: dict.fromkeys(words[2:], footprint))
+    monkeypatch.setattr(check, "verdict_of", asked := Mock(return_value=Verdict(apart=0.0)))
     return asked
 
 
@@ -67,19 +67,29 @@ def test_a_failed_check_is_said_before_the_first_job(
     verdicts.side_effect = [Verdict(slower=["no Triton"]), *[Verdict("training", fault="NaN")] * 3]
     start(card_of(1), FLOW, STAGE2)  # on the CPU it fits
     assert caplog.messages[1] == "no Triton"
-    assert caplog.messages[2].startswith("training fails its check: NaN; it runs on the CPU")
+    assert caplog.messages[2].startswith("training fails its check: NaN; it runs on another GPU or the CPU")
     with pytest.raises(ConfigError, match="training fails its check"):
         start(card_of(8), STAGE2, device="cuda")
     with pytest.raises(ConfigError, match="training fails its check"):
         start(card_of(8), STAGE2, insists=True)
 
 
-def test_a_full_gpu_is_said_once_before_the_first_job(
+def test_cards_that_others_fill_are_not_opened(
+    caplog: pytest.LogCaptureFixture, verdicts: Mock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(gpu_start, "free_bytes", lambda cards: dict.fromkeys(cards, 1 << 20))
+    start(card_of(80), FLOW, STAGE2)
+    assert ["a job waits for room" in message for message in caplog.messages] == [False, True]
+    verdicts.assert_not_called()
+
+
+def test_a_faulty_card_is_hidden_and_condemns_no_other(
     caplog: pytest.LogCaptureFixture, verdicts: Mock
 ) -> None:
-    verdicts.return_value = Verdict(skipped="out of memory", taken=True)
-    start(card_of(80), FLOW, STAGE2)
-    assert ["is full or busy now" in message for message in caplog.messages] == [False, True]
+    verdicts.side_effect = lambda part, card: Verdict(part, fault="crash" * (card.index == 1))
+    start(Survey(tuple(Card(index, "RTX", 8 << 30, "8.6") for index in range(3))), FLOW, device="cuda")
+    assert visible_devices(os.environ) == ["0", "2"]
+    assert "flow fails its check: crash" in caplog.text
 
 
 def test_a_training_that_cannot_fit_stops_the_run(caplog: pytest.LogCaptureFixture) -> None:
@@ -95,7 +105,7 @@ def test_a_training_that_cannot_fit_stops_the_run(caplog: pytest.LogCaptureFixtu
 def test_beside_a_small_card_the_hint_names_the_large_ones(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("cocon.machine.gpu.visible_devices", lambda: ["3", "5", "6"])
+    monkeypatch.setattr("cocon.machine.gpu.cards.visible_devices", lambda: ["3", "5", "6"])
 
     def cards_of(*gibibytes: float) -> Survey:
         return Survey(tuple(Card(n, "RTX", int(size * 2**30), "7.5") for n, size in enumerate(gibibytes)))

@@ -2,6 +2,7 @@
 
 import pytest
 
+from cocon.planning.sharing import Sharing
 from cocon.workflow.stages.resources import Gpus
 from tests.workflow.conftest import FEW_VIDEOS, Workflow, config_with, document_with, write_table
 
@@ -63,8 +64,8 @@ def test_no_job_takes_the_cores_of_another_gpu(device: str, cores_per_gpu: int, 
     found = gpus(device, 1, False)
     found.cores_per_gpu = cores_per_gpu
     assert threads == (
-        found.threads_of_extraction("mine", "rgb"),
-        found.threads_of_extraction("mine", "flow"),
+        Sharing(found).of_extraction("mine", "rgb").threads,
+        Sharing(found).of_extraction("mine", "flow").threads,
         found.threads(found.config.jobs.features),
         found.threads(found.config.jobs.pretrain_stage2),
     )

@@ -14,6 +14,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from cocon.machine.gpu.errors import is_out_of_memory, why_without_triton
 from view_extractors.base import Pending
 from view_extractors.flow.base import stored_bytes
 from view_extractors.flow.tvl1 import batched
@@ -92,9 +93,11 @@ class Tvl1OnGpu:
     def _flow(self, part_THW: Tensor) -> Tensor | None:
         """Return the flow of some pictures; if memory runs out, halve later batches and return None."""
         try:
+            if self._device.type == "cuda":
+                torch.cuda.set_device(part_THW.device)  # each thread has its own, on which Triton works
             return batched.flow_of_pairs(part_THW.float(), self._scheme, self._refine)
-        except torch.OutOfMemoryError:
-            if len(part_THW) == 2:
+        except RuntimeError as error:
+            if len(part_THW) == 2 or not is_out_of_memory(error):
                 raise
         # The exception has been released by now, and with it the memory of the failed call.
         torch.cuda.empty_cache()
@@ -201,10 +204,8 @@ def best_refine(device: torch.device) -> batched.Refine:
         from view_extractors.flow.tvl1 import fused
 
         check(fused.refine, device)
-    except torch.OutOfMemoryError:
-        raise
     except Exception as error:
-        reason = next(iter(str(error).splitlines()), type(error).__name__)
+        reason = why_without_triton(error)
         log.warning("TV-L1 runs without its fused kernels, several times slower: %s", reason)
         return batched.refine
     return fused.refine

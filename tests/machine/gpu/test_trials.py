@@ -4,7 +4,7 @@ import pytest
 import torch
 
 from cocon.files import assets
-from cocon.machine.gpu_check import PARTS, answer_of, compare
+from cocon.machine.gpu.check import PARTS, answer_of, compare
 from cocon.training.trial import training
 from view_extractors.gpu_trials import TRIALS
 

@@ -1,7 +1,8 @@
 """Compares what a GPU computes with what the CPU computes, before a part of the program first uses it.
 
-Each part is tried in a process of its own, since an error of CUDA can spoil a process for good. Verdicts are
-kept in the cache by card, driver and versions. ``COCON_GPU_CHECK=0`` trusts the GPU unchecked.
+Each part is tried in a process of its own, since an error of CUDA can spoil a process for good. That happens
+before the job opens the card, which may admit only one process. A pass is kept in the cache for that card,
+driver and versions; a fault is tried again at each use. ``COCON_GPU_CHECK=0`` trusts the GPU unchecked.
 """
 
 import contextlib
@@ -10,26 +11,26 @@ import importlib.metadata
 import json
 import logging
 import os
-import shutil
 import signal
 import subprocess
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from logging.handlers import BufferingHandler
-from typing import Any
+from typing import Any, Literal
 
 from cocon import system
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock, fingerprint, read_json, write_json
 from cocon.files.assets import cache_folder
-from cocon.machine.gpu_driver import driver_version
-from cocon.machine.gpu_errors import first_line, is_taken
+from cocon.machine.gpu.cards import driver_version
+from cocon.machine.gpu.errors import first_line, gibibytes, is_taken
 from cocon.text.messages import set_up
 from cocon.text.terminal import say
 from cocon.versions import __version__
 
 USE_CPU = "set device to cpu (in a run, `--config device=cpu`), which is far slower"
+_CURE = "If that stays, update the driver and run `cocon gpu`, or leave the card out of CUDA_VISIBLE_DEVICES"
 _PATIENCE = 600  # seconds; Triton compiles its kernels meanwhile
 
 Trial = Callable[[Any], Sequence[Any]]
@@ -62,6 +63,33 @@ TOLERANCE = 0.1
 
 
 @dataclass(frozen=True)
+class Card:
+    """A GPU that torch sees.
+
+    Attributes:
+        index: its device index in torch.
+        name: its model.
+        memory: in bytes.
+        capability: the compute capability, for instance 8.6.
+        identity: its UUID, or else what this machine calls it.
+    """
+
+    index: int
+    name: str
+    memory: int
+    capability: str
+    identity: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.name} ({gibibytes(self.memory)}, compute capability {self.capability})"
+
+    @property
+    def has_bf16(self) -> bool:
+        """Whether it has instructions for bfloat16."""
+        return float(self.capability) >= 8
+
+
+@dataclass(frozen=True)
 class Verdict:
     """The result of checking a part of the program on a GPU.
 
@@ -69,34 +97,40 @@ class Verdict:
         subject: the part and the card, in words.
         apart: the relative error, see :data:`TOLERANCE`; None if there was nothing to compare.
         fault: why the part must not use the card; empty if it may.
+        half_fault: why it may only compute in float32 there; empty if half precision works.
         slower: the warnings of fused kernels that plain torch stands in for.
         skipped: why it could not be tried; then it is trusted, and tried again at its next use.
-        taken: whether that is because the GPU is full or busy.
     """
 
     subject: str = ""
     apart: float | None = None
     fault: str = ""
+    half_fault: str = ""
     slower: Sequence[str] = ()
     skipped: str = ""
-    taken: bool = False
 
     @property
     def warning(self) -> str:
-        """The fault and its consequence; empty if there is none."""
-        return f"{self._failure}; it runs on the CPU. `cocon gpu` reruns the check" if self.fault else ""
+        """A fault, its consequence and its cure; empty if there is none."""
+        if self.fault:
+            return f"{self.subject} fails its check: {self.fault}; it runs on another GPU or the CPU. {_CURE}"
+        if self.half_fault:
+            return (
+                f"{self.subject} fails in half precision: {self.half_fault}; it computes in float32. {_CURE}"
+            )
+        return ""
 
     def require(self) -> None:
         """Raise a ConfigError if the part has failed."""
         if self.fault:
-            raise ConfigError(
-                self._failure,
-                f"`cocon gpu` reruns the check, and COCON_GPU_CHECK=0 skips it; or {USE_CPU}",
-            )
+            hint = f"the next run tries again, and COCON_GPU_CHECK=0 skips the check. {_CURE}; or {USE_CPU}"
+            raise ConfigError(f"{self.subject} fails its check: {self.fault}", hint)
 
-    @property
-    def _failure(self) -> str:
-        return f"{self.subject} fails its check: {self.fault}"
+
+class Precision:
+    """Whether this process may compute in ``half`` precision on its GPU; a failure there turns that off."""
+
+    half = True
 
 
 def is_on() -> bool:
@@ -105,29 +139,29 @@ def is_on() -> bool:
 
 
 @functools.cache
-def verdict_of(part: str, index: int, card: str, *, again: bool = False) -> Verdict:
-    """Return the verdict on a part, from the cache or from a trial that takes a few seconds.
+def verdict_of(
+    part: str, card: Card, again: Literal["never", "if slower", "always"] = "if slower"
+) -> Verdict:
+    """Return the verdict on a key of :data:`PARTS`, from the cache or from a trial that takes a few seconds.
 
-    Args:
-        part: a key of :data:`PARTS`.
-        index: torch's number of the GPU.
-        card: its description.
-        again: try it, whatever the cache and ``COCON_GPU_CHECK`` say.
+    ``again`` says when a kept pass is tried again; "always" also ignores ``COCON_GPU_CHECK``.
     """
-    if not again and not is_on():
+    if again != "always" and not is_on():
         return Verdict(skipped="COCON_GPU_CHECK is 0")
-    compiler = os.environ.get("CC") or shutil.which("gcc") or shutil.which("clang")  # Triton needs one
-    versions = [sys.prefix, __version__, version_of("torch"), version_of("triton"), bool(compiler)]
-    path = cache_folder() / "gpu" / f"{part}-{fingerprint([card, driver_version(), *versions])[:16]}.json"
+    versions = [driver_version(), sys.prefix, __version__, version_of("torch"), version_of("triton")]
+    path = cache_folder() / "gpu" / f"{part}-{fingerprint([card.identity, str(card), *versions])[:16]}.json"
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError, CoConError):  # a cache that cannot be written costs only time
             stack.enter_context(file_lock(path.with_suffix(".lock")))
-        if not again:
-            with contextlib.suppress(OSError, ValueError, TypeError):
-                return Verdict(**read_json(path))
-        verdict = replace(_try(part, index), subject=f"{PARTS[part].title} on the GPU {card}")
-        if not verdict.skipped:
-            with contextlib.suppress(OSError, CoConError):
+        with contextlib.suppress(OSError, ValueError, TypeError):
+            kept = Verdict(**read_json(path))
+            if again == "never" or (again == "if slower" and not kept.slower):
+                return kept
+        verdict = replace(_try(part, card.index), subject=f"{PARTS[part].title} on the GPU {card}")
+        with contextlib.suppress(OSError, CoConError):
+            if verdict.fault:
+                path.unlink(missing_ok=True)
+            elif not verdict.skipped:
                 write_json(path, asdict(verdict))
     return verdict
 
@@ -137,9 +171,7 @@ def _try(part: str, index: int) -> Verdict:
         return Verdict(**answer_of(PARTS[part].program, [part, f"cuda:{index}"], _PATIENCE))
     except (subprocess.SubprocessError, ValueError) as error:
         # A segmentation fault or an abort is the driver's doing; a signal from outside or an import is not.
-        crashed = (
-            isinstance(error, subprocess.CalledProcessError) and -error.returncode in system.CRASH_SIGNALS
-        )
+        crashed = -getattr(error, "returncode", 0) in system.CRASH_SIGNALS
         return Verdict(fault=last_words(error)) if crashed else Verdict(skipped=last_words(error))
 
 
@@ -197,10 +229,12 @@ def compare(trial: Trial, device: str) -> Verdict:
     except Exception as error:  # a missing package or missing weights: not the GPU's fault
         return Verdict(skipped=first_line(error))
     try:
+        if device != "cpu":
+            torch.cuda.set_device(device)
         actual = trial(torch.device(device))
     except Exception as error:
         reason = first_line(error)
-        return Verdict(skipped=reason, taken=True) if is_taken(error) else Verdict(fault=reason)
+        return Verdict(skipped=reason) if is_taken(error) else Verdict(fault=reason)
     errors = []
     for on_device, on_cpu in zip(actual, expected, strict=True):
         reference = torch.as_tensor(on_cpu).double()
@@ -215,13 +249,14 @@ def compare(trial: Trial, device: str) -> Verdict:
 
 def serve(trials: Mapping[str, Trial]) -> None:
     """Print the verdict on the part and the device that the command line names."""
-    import torch
-
     part, device = sys.argv[1:]
-    if device != "cpu":
-        torch.cuda.set_device(device)
     warned = BufferingHandler(capacity=100)
     set_up(logging.WARNING, warned)
     verdict = compare(trials[part], device)
+    if verdict.fault:
+        Precision.half = False
+        in_float32 = compare(trials[part], device)
+        if in_float32.apart is not None and not in_float32.fault:
+            verdict = replace(in_float32, half_fault=verdict.fault)
     verdict = replace(verdict, slower=[record.getMessage() for record in warned.buffer])
     say(f"\n{json.dumps(asdict(verdict))}")

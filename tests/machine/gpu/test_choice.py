@@ -1,9 +1,11 @@
 """Machines that people have, with a torch that pretends to be on them."""
 
+import json
 import re
 import sys
 import warnings
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -12,11 +14,15 @@ import pytest
 import torch
 
 from cocon.cli import main
+from cocon.config.schema import Pretraining
 from cocon.errors import ConfigError
-from cocon.machine import gpu, gpu_check, gpu_driver, gpu_lease
-from cocon.machine.gpu import Card, Survey, ask_torch, choose_device, find_gpus
-from cocon.machine.gpu_check import Verdict, compare, verdict_of
-from cocon.machine.gpu_driver import Hardware, diagnose
+from cocon.machine.gpu import builds, cards, check, choice
+from cocon.machine.gpu.builds import diagnose
+from cocon.machine.gpu.cards import Listing
+from cocon.machine.gpu.check import Card, Precision, Verdict, compare, verdict_of
+from cocon.machine.gpu.choice import Survey, ask_torch, choose_device, find_gpus
+from cocon.training.switches import Switches
+from tests.machine.gpu import driver
 
 NO_KERNEL = "CUDA error: no kernel image is available for execution on the device"
 CARD = Card(0, "RTX", 8 << 30, "8.6")
@@ -24,8 +30,16 @@ CARD = Card(0, "RTX", 8 << 30, "8.6")
 
 def forget() -> None:
     """As a new process."""
-    for cached in (ask_torch, gpu._ask_new_process, gpu.warn_once, verdict_of):
+    for cached in (
+        ask_torch,
+        find_gpus,
+        choice.free_bytes,
+        choice.warn_once,
+        verdict_of,
+        cards.driver_version,
+    ):
         cached.cache_clear()
+    Precision.half = True
 
 
 @pytest.fixture(autouse=True)
@@ -36,9 +50,9 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
         monkeypatch.delenv(name)
     monkeypatch.setenv("COCON_CACHE", str(tmp_path / "cache"))
     monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setattr(gpu_lease, "_DEVICE_FILES", tmp_path)
-    for name in ("_PCI", "_MODULE", "_WSL", "_ROCM"):
-        monkeypatch.setattr(gpu_driver, name, tmp_path / name)
+    monkeypatch.setattr(cards, "_DEVICE_FILES", tmp_path)
+    for name in ("_PCI", "_WSL", "_ROCM"):
+        monkeypatch.setattr(cards, name, tmp_path / name)
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
     monkeypatch.setattr(torch.cuda, "set_device", Mock())
     forget()
@@ -46,22 +60,25 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     forget()
 
 
-def with_cards(patch: pytest.MonkeyPatch, *errors: Exception | None) -> None:
-    """torch sees a card for each, and its first kernel there raises that."""
-    card = SimpleNamespace(name="RTX", total_memory=8 << 30, major=8, minor=6)
+def with_cards(patch: pytest.MonkeyPatch, *capabilities: tuple[int, int]) -> None:
+    """torch sees a card for each, and has the kernels of its build for CUDA 13."""
+    properties = [
+        SimpleNamespace(name="RTX", total_memory=8 << 30, major=major, minor=minor, uuid=f"{letter}1234")
+        for letter, (major, minor) in zip("abcd", capabilities, strict=False)
+    ]
     patch.setattr(torch.cuda, "is_available", lambda: True)
-    patch.setattr(torch.cuda, "device_count", lambda: len(errors))
-    patch.setattr(torch.cuda, "get_device_properties", lambda _: card)
-    patch.setattr(gpu, "_run_a_kernel", Mock(side_effect=errors))
+    patch.setattr(torch.cuda, "device_count", lambda: len(properties))
+    patch.setattr(torch.cuda, "get_device_properties", properties.__getitem__)
+    patch.setattr(torch.cuda, "get_arch_list", lambda: ["sm_75", "sm_80", "sm_90a", "compute_120"])
 
 
 def answering(patch: pytest.MonkeyPatch, **answer: object) -> Mock:
-    patch.setattr(gpu_check, "answer_of", asked := Mock(return_value=answer))
+    patch.setattr(check, "answer_of", asked := Mock(return_value=answer))
     return asked
 
 
 @pytest.mark.parametrize(
-    ("driver", "capability", "cuda", "error", "reason", "cure"),
+    ("version", "capability", "cuda", "error", "reason", "cure"),
     [
         (
             "535.183.01",
@@ -83,9 +100,11 @@ def answering(patch: pytest.MonkeyPatch, **answer: object) -> Mock:
     ],
 )
 def test_reason_and_cure(
-    driver: str, capability: tuple[int, ...], cuda: str | None, error: str, reason: str, cure: str
+    version: str, capability: tuple[int, ...], cuda: str | None, error: str, reason: str, cure: str
 ) -> None:
-    found = diagnose(Hardware("card", driver, capability), "2.13.0", cuda, error)
+    found = diagnose(
+        Listing(name="card", driver=version, capability=".".join(map(str, capability))), "2.13.0", cuda, error
+    )
     assert re.search(reason, found[0])
     assert re.fullmatch(cure, found[1])
 
@@ -95,42 +114,40 @@ def test_the_cure_for_condas_torch_is_never_pip(tmp_path: Path, monkeypatch: pyt
     (prefix / "conda-meta").mkdir(parents=True)
     (prefix / "conda-meta/pytorch-2.10.0-cpu.json").touch()
     monkeypatch.setattr(sys, "prefix", str(prefix))
-    card = Hardware("RTX", "570.1", (8, 9))
+    card = Listing(name="RTX", driver="570.1", capability="8.9")
     assert f"conda install --prefix {prefix}" in diagnose(card, "2.10.0", None, "")[1]
     prefix.with_suffix(".yaml").touch()
     assert diagnose(card, "2.10.0", "13.0", "")[1].startswith(f"delete {prefix}, and run")
-    assert diagnose(Hardware("T4", "470.2"), "2.10.0", "12.9", "")[1].endswith("driver to 525 or newer")
+    assert diagnose(Listing(driver="470.2"), "2.10.0", "12.9", "")[1].endswith("driver to 525 or newer")
 
 
 def test_in_a_trial_a_check_that_could_not_run_has_not_passed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("COCON_GPU_CHECK", raising=False)
-    monkeypatch.setattr(gpu, "ask_torch", Mock(return_value=Survey((CARD,))))
+    monkeypatch.setattr(choice, "ask_torch", Mock(return_value=Survey((CARD,))))
     monkeypatch.setattr(torch.cuda, "current_device", lambda: 0)
-    monkeypatch.setattr(gpu_check, "verdict_of", Mock(return_value=Verdict("flow", skipped="out of memory")))
+    monkeypatch.setattr(check, "verdict_of", Mock(return_value=Verdict("flow", skipped="out of memory")))
     with pytest.raises(ConfigError, match="flow could not be checked: out of memory"):
-        gpu.describe_machine("flow")
+        choice.describe_machine("flow")
 
 
 def test_the_cure_keeps_torchvision_and_its_torch_together(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(gpu_driver, "version", {"torch": "2.14.1+cu130", "torchvision": "0.29.1"}.get)
-    _, cure = diagnose(Hardware("V100", "580.65", (7, 0)), "2.14.1", "13.0", NO_KERNEL)
+    monkeypatch.setattr(builds, "version", {"torch": "2.14.1+cu130", "torchvision": "0.29.1"}.get)
+    _, cure = diagnose(Listing(driver="580.65", capability="7.0"), "2.14.1", "13.0", NO_KERNEL)
     assert " -m pip install torch==2.14.1+cu126 torchvision==0.29.1+cu126 --index-url " in cure
 
 
 def test_the_builds_are_those_of_the_pinned_torch(repository: Path) -> None:
-    assert f"\ntorch=={gpu_driver.TORCH}\n" in (repository / "requirements.txt").read_text()
-    if torch.__version__.startswith(gpu_driver.TORCH):
-        for cuda, (low, high) in gpu_driver.BUILDS.items():
+    assert f"\ntorch=={builds.TORCH}\n" in (repository / "requirements.txt").read_text()
+    if torch.__version__.startswith(builds.TORCH):
+        for cuda, (low, high) in builds.BUILDS.items():
             codes = torch.cuda.PYTORCH_RELEASES_CODE_CC["{}.{}".format(*cuda)]["x86_64"]
-            assert (low, high[0]) == (divmod(min(codes), 10), max(codes) // 10)
+            assert (low, int(high)) == (min(codes) / 10, max(codes) // 10)
 
 
 def test_an_old_driver_is_one_warning_or_an_error(
     machine: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    (machine / "nvidia0").touch()
-    (machine / "nvidia-smi").write_text("#!/bin/sh\necho 'Tesla T4, 535.183.01, 7.5'\n")
-    (machine / "nvidia-smi").chmod(0o700)
+    driver.install(machine, [driver.card(0, name="Tesla T4", driver="535.183.01")])
     monkeypatch.setattr(torch.version, "cuda", "13.0")
     monkeypatch.setattr(torch.cuda, "is_available", lambda: warnings.warn("too old", stacklevel=1))
     assert [choose_device("auto", part) for part in ("flow", "training")] == ["cpu", "cpu"]
@@ -141,77 +158,127 @@ def test_an_old_driver_is_one_warning_or_an_error(
         choose_device("cuda", "flow")
 
 
+@pytest.mark.parametrize("survey", [ask_torch.__wrapped__, find_gpus.__wrapped__])
 def test_a_card_without_a_driver_is_named_unless_it_is_hidden(
-    machine: Path, monkeypatch: pytest.MonkeyPatch
+    machine: Path, monkeypatch: pytest.MonkeyPatch, survey: Callable[[], Survey]
 ) -> None:
-    assert ask_torch.__wrapped__() == Survey()
+    assert survey() == Survey()
     (card := machine / "_PCI" / "0000:01:00.0").mkdir(parents=True)
     (card / "vendor").write_text("0x10de\n")
     (card / "class").write_text("0x030200\n")
     monkeypatch.setattr(torch.version, "cuda", "13.0")
-    assert "driver does not answer" in ask_torch.__wrapped__().problem
+    assert "driver does not answer" in survey().problem
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
-    assert ask_torch.__wrapped__() == Survey()
+    assert survey() == Survey()
 
 
-def test_a_card_without_kernels_is_passed_over_and_a_full_one_is_not(monkeypatch: pytest.MonkeyPatch) -> None:
-    with_cards(monkeypatch, RuntimeError(NO_KERNEL), None, torch.OutOfMemoryError())
-    answering(monkeypatch, apart=0.0)
-    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "4,GPU-a,7")
-    assert [choose_device("auto", "training", rank) for rank in range(3)] == ["cuda:1", "cuda:2", "cuda:1"]
-    assert str(ask_torch()) == "GPU 2 x RTX (8.0 GiB, compute capability 8.6)"
-    assert "no kernels for compute capability 8.6; the other GPUs are used" in ask_torch().warning
-    assert ask_torch().environment()["CUDA_VISIBLE_DEVICES"] == "GPU-a,7"
+def test_a_card_without_kernels_is_passed_over_and_a_process_opens_only_its_own(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with_cards(monkeypatch, (6, 1), (8, 6), (12, 1))
+    asked = answering(monkeypatch, apart=0.0)
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "4,GPU-b,7")
+    assert choose_device("auto", "training", rank=1) == "cuda:2"
+    torch.cuda.set_device.assert_called_once_with(2)
+    assert [call.args[1] for call in asked.call_args_list] == [["training", "cuda:2"]]
+    assert "no kernels for compute capability 6.1; the other GPUs are used" in ask_torch().warning
+    ask_torch().hide_unusable()
+    assert cards.visible_devices() == ["GPU-b", "7"]
 
 
-def test_a_machine_without_a_sign_of_a_gpu_is_asked_once(
+def test_a_process_without_a_lease_takes_the_emptiest_sound_card_and_stays_there(
+    machine: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with_cards(monkeypatch, (8, 6), (8, 6), (8, 6))
+    driver.install(machine, [driver.card(0, free=100), driver.card(1, free=5000), driver.card(2)])
+    monkeypatch.setattr(check, "answer_of", lambda _, words, __: {"fault": "NaN" * (words[1] == "cuda:2")})
+    assert choose_device("cuda", "flow") == "cuda:1"
+    driver.install(machine, [driver.card(0), driver.card(1, free=100), driver.card(2, free=100)])
+    assert choose_device("cuda", "flow") == "cuda:1"
+
+
+def test_a_machine_without_a_sign_of_a_gpu_does_not_import_torch(
     machine: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked = answering(monkeypatch, cards=[], problem="", cure="")
-
-    def calls_of_two_runs() -> int:
-        asked.reset_mock()
-        for _ in range(2):
-            forget()
-            find_gpus()
-        return asked.call_count
-
-    assert [calls_of_two_runs(), calls_of_two_runs()] == [1, 0]
-    (machine / "_WSL").touch()
-    assert calls_of_two_runs() == 2
-    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "-1")
-    assert calls_of_two_runs() == 0
-
-
-def test_a_job_on_such_a_machine_does_not_import_torch(monkeypatch: pytest.MonkeyPatch) -> None:
-    answering(monkeypatch, cards=[], problem="", cure="")
-    find_gpus()
     monkeypatch.delitem(sys.modules, "torch")
-    monkeypatch.setattr(gpu, "ask_torch", pytest.fail)
-    assert choose_device("auto", "flow") == "cpu"
+    monkeypatch.setattr(choice, "ask_torch", pytest.fail)
+    assert (find_gpus(), choose_device("auto", "flow"), asked.call_count) == (Survey(), "cpu", 0)
+    driver.install(machine, [driver.card(0)])  # as on Windows, which has no device files
+    find_gpus.__wrapped__()
+    assert asked.call_count == 1
 
 
-def test_a_verdict_lasts_as_long_as_card_and_driver(machine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    asked, calls = answering(monkeypatch, apart=0.0), []
-    for driver, card, again in [(580, "a", 0), (580, "a", 0), (580, "b", 0), (590, "a", 0), (590, "a", 1)]:
-        (machine / "_MODULE").write_text(f"{driver}.1\n")
+def test_a_pass_lasts_as_long_as_card_and_driver(machine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    asked = answering(monkeypatch, apart=0.0)
+    calls = []
+    uses = [
+        (580, "a", "never"),
+        (580, "a", "if slower"),
+        (580, "b", "never"),
+        (590, "a", "never"),
+        (590, "a", "always"),
+    ]
+    for version, identity, again in uses:
+        driver.install(machine, [driver.card(0, driver=f"{version}.1")])
         forget()
-        verdict_of("flow", 0, card, again=bool(again))
+        verdict_of("flow", replace(CARD, identity=identity), again)
         calls.append(asked.call_count)
     assert calls == [1, 1, 2, 3, 4]
+
+
+@pytest.mark.parametrize(
+    "first", [{"fault": "launch failure"}, {"slower": ["no headers"]}, {"skipped": "busy"}]
+)
+def test_what_has_gone_wrong_is_tried_again_by_the_next_run(
+    monkeypatch: pytest.MonkeyPatch, first: dict
+) -> None:
+    answering(monkeypatch, **first)
+    verdict_of("flow", CARD)
+    forget()
+    answering(monkeypatch, apart=0.0)
+    assert replace(verdict_of("flow", CARD), subject="") == Verdict(apart=0.0)
 
 
 def test_a_part_that_fails_runs_on_the_cpu_or_is_an_error(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    with_cards(monkeypatch, None)
+    with_cards(monkeypatch, (8, 6))
     answering(monkeypatch, fault="it is wrong")
     assert choose_device("auto", "flow") == "cpu"
-    assert f"TV-L1 flow on the GPU {CARD} fails its check: it is wrong; it runs on the CPU" in caplog.text
+    assert (
+        f"TV-L1 flow on the GPU {CARD} fails its check: it is wrong; it runs on another GPU or" in caplog.text
+    )
     with pytest.raises(ConfigError, match="fails its check: it is wrong"):
         choose_device("cuda", "flow")
     monkeypatch.setenv("COCON_GPU_CHECK", "0")
     assert choose_device("cuda", "training") == "cuda:0"
+
+
+def test_a_card_that_fails_in_half_precision_computes_in_float32(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def trial(device: torch.device) -> list[list[float]]:
+        return [[float("nan") if device.type == "cuda" and Precision.half else 1.0]]
+
+    monkeypatch.setattr(sys, "argv", ["trials", "training", "cuda:0"])
+    monkeypatch.setattr(check, "set_up", Mock())
+    check.serve({"training": trial})
+    answering(monkeypatch, **json.loads(capsys.readouterr().out))
+    forget()
+    with_cards(monkeypatch, (8, 6))
+    assert choose_device("cuda", "training") == "cuda:0"
+    assert "fails in half precision: its result is not finite; it computes in float32" in caplog.text
+    assert Switches.of(Pretraining(), torch.device("cuda")).amp == "off"
+
+
+def test_a_job_keeps_to_its_share_of_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(torch.cuda, "mem_get_info", lambda _: (60, 80))
+    monkeypatch.setattr(torch.cuda, "memory_reserved", lambda _: 10)
+    monkeypatch.setattr(torch.cuda, "memory_allocated", lambda _: 4)
+    assert choice.free_memory("cuda") == 66
+    monkeypatch.setenv("COCON_JOBS_PER_GPU", "4")
+    assert choice.free_memory("cuda") == 16
 
 
 @pytest.mark.parametrize(
@@ -221,7 +288,7 @@ def test_a_part_that_fails_runs_on_the_cpu_or_is_an_error(
         ([[3.0, 4.0], [0.0]], Verdict(apart=1.0, fault="its result differs from the CPU's by 100%")),
         ([[3.0, 4.0], [float("nan")]], Verdict(fault="its result is not finite")),
         (RuntimeError("cuDNN error\nmore"), Verdict(fault="cuDNN error")),
-        (torch.OutOfMemoryError("full"), Verdict(skipped="full", taken=True)),
+        (torch.OutOfMemoryError("full"), Verdict(skipped="full")),
     ],
 )
 def test_results_are_compared_with_the_cpus(on_gpu: object, expected: Verdict) -> None:
@@ -238,10 +305,11 @@ def test_a_crash_is_a_fault_and_a_missing_package_is_none(
     (machine / "faulty.py").write_text(program)
     monkeypatch.chdir(machine)  # for a core dump
     monkeypatch.setenv("PYTHONPATH", str(machine))
-    monkeypatch.setitem(gpu_check.PARTS, "flow", gpu_check.Part("flow", "faulty"))
-    verdict = verdict_of("flow", 0, "a")
+    monkeypatch.setitem(check.PARTS, "flow", check.Part("flow", "faulty"))
+    verdict = verdict_of("flow", CARD)
     assert (fault in verdict.fault, skipped in verdict.skipped) == (True, True)
-    assert bool(verdict.fault) == bool(fault) == bool(list(machine.glob("cache/gpu/*.json")))
+    assert bool(verdict.fault) == bool(fault)
+    assert not list(machine.glob("cache/gpu/*.json"))
 
 
 def test_the_command_prints_every_verdict(
@@ -249,10 +317,11 @@ def test_the_command_prints_every_verdict(
 ) -> None:
     verdicts = [{"apart": 2e-4, "slower": ["no Triton"]}, {"skipped": "no weights"}, *[{"fault": "NaN"}] * 3]
     survey = {"cards": [vars(CARD)], "problem": "", "cure": ""}
-    monkeypatch.setattr(gpu_check, "answer_of", Mock(side_effect=[survey, *verdicts]))
+    monkeypatch.setattr(check, "answer_of", Mock(side_effect=[survey, *verdicts]))
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "0")
     assert main(["gpu"]) == 2
     said = capsys.readouterr()
-    assert f"torch {gpu_check.version_of('torch')}" in said.out
+    assert f"torch {check.version_of('torch')}" in said.out
     assert f"GPU 0: {CARD}\n  TV-L1 flow: ok, 2e-04 from the CPU\n    no Triton\n" in said.out
     assert "not tried: no weights" in said.out
     assert "a training step: FAILED: NaN" in said.out
@@ -273,8 +342,8 @@ def test_a_dry_run_counts_the_gpus_that_the_run_will_use(
         monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
     if is_wsl:
         (machine / "_WSL").touch()
-    cards = (gpu.Card(0, "RTX", 2**33, "8.6"), gpu.Card(1, "RTX", 2**33, "8.6"))
-    monkeypatch.setattr(wiring, "find_gpus", lambda: gpu.Survey(cards))
+    cards = (Card(0, "RTX", 2**33, "8.6"), Card(1, "RTX", 2**33, "8.6"))
+    monkeypatch.setattr(wiring, "find_gpus", lambda: Survey(cards))
     monkeypatch.setattr(wiring, "plans_for_cluster", lambda workflow: False)
     workflow = Mock(global_resources=limits, **{"resource_settings.cores": 8})
     workflow.deployment_settings.deployment_method = set()

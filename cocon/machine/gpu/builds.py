@@ -1,27 +1,11 @@
-"""What the operating system knows of NVIDIA's cards, and which build of torch fits a card and its driver.
+"""Explains why torch cannot compute on a card, and which build of it fits the card and its driver."""
 
-This explains why torch cannot use a GPU. Whether it can is decided by :mod:`cocon.machine.gpu`.
-"""
-
-import contextlib
-import os
-import re
 import shlex
-import subprocess
 import sys
-from dataclasses import dataclass
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
-from cocon.machine.gpu_lease import visible_devices
-
-_PCI = Path("/sys/bus/pci/devices")
-_MODULE = Path("/sys/module/nvidia/version")
-_ROCM = Path("/dev/kfd")  # torch's builds for AMD call their GPUs cuda, too
-#: WSL has no /dev/nvidia0; Windows puts its driver's library here
-_WSL = Path("/usr/lib/wsl/lib/libcuda.so.1")
-_NVIDIA = "0x10de"  # PCI vendor
-_DISPLAY = "0x03"  # PCI class
+from cocon.machine.gpu.cards import Listing
 
 #: the release of torch that has the :data:`BUILDS`
 TORCH = "2.13.0"
@@ -31,69 +15,10 @@ CONDA_CUDA = "12.9"
 DRIVERS = {11: 450, 12: 525, 13: 580}
 #: lowest and highest compute capability by version of CUDA, for x86-64: PyTorch's RELEASE.md, "CUDA Support
 #: Matrix". The first is the default build.
-BUILDS = {(13, 0): ((7, 5), (12, 9)), (12, 6): ((5, 0), (9, 9))}
+BUILDS = {(13, 0): (7.5, 12.9), (12, 6): (5.0, 9.9)}
 
 
-@dataclass(frozen=True)
-class Hardware:
-    """A card as its driver describes it; what is not known is empty.
-
-    Attributes:
-        name: the model of the card.
-        driver: the version of the driver, for instance 580.65.06.
-        capability: the compute capability, major and minor.
-    """
-
-    name: str = ""
-    driver: str = ""
-    capability: tuple[int, ...] = ()
-
-
-def within_reach() -> bool:
-    """Return whether device files, WSL's driver or a variable suggest that this process has a GPU."""
-    return bool(visible_devices()) or (not hidden() and (_WSL.exists() or _ROCM.exists()))
-
-
-def hidden() -> bool:
-    """Return whether the user or a scheduler has hidden all GPUs from this process."""
-    decided = "CUDA_VISIBLE_DEVICES" in os.environ or "SLURM_JOB_ID" in os.environ
-    return decided and not visible_devices()
-
-
-def plugged_in() -> bool:
-    """Return whether an NVIDIA card is on the PCI bus; this works without a driver."""
-    for device in _PCI.glob("*"):
-        with contextlib.suppress(OSError):
-            vendor, kind = ((device / name).read_text().strip() for name in ("vendor", "class"))
-            if vendor == _NVIDIA and kind.startswith(_DISPLAY):
-                return True
-    return False
-
-
-def driver_version() -> str:
-    """Return the version of the loaded driver, or "" if there is none."""
-    try:
-        return _MODULE.read_text().strip()
-    except OSError:
-        return hardware().driver
-
-
-def hardware() -> Hardware:
-    """Return the first card that nvidia-smi lists."""
-    for fields in ("name,driver_version,compute_cap", "name,driver_version"):  # old drivers lack the third
-        command = ["nvidia-smi", f"--query-gpu={fields}", "--format=csv,noheader"]
-        try:
-            output = subprocess.run(command, capture_output=True, text=True, timeout=20).stdout
-        except (OSError, subprocess.TimeoutExpired):
-            break
-        if match := re.match(r"(.+?), (\d[\d.]+)(?:, (\d+)\.(\d+))?", output):
-            name, driver, major, minor = match.groups()
-            capability = (int(major), int(minor)) if major else ()
-            return Hardware(name, driver, capability)
-    return Hardware()
-
-
-def diagnose(card: Hardware, torch: str, cuda: str | None, error: str) -> tuple[str, str]:
+def diagnose(card: Listing, torch: str, cuda: str | None, error: str) -> tuple[str, str]:
     """Return why torch cannot compute on a card, and what to do about it.
 
     Args:
@@ -104,7 +29,7 @@ def diagnose(card: Hardware, torch: str, cuda: str | None, error: str) -> tuple[
     """
     needed = DRIVERS.get(int(cuda.partition(".")[0]), 0) if cuda else 0
     if "no kernel image" in error:
-        kind = f"compute capability {'.'.join(map(str, card.capability))}" if card.capability else "this card"
+        kind = f"compute capability {card.capability}" if card.capability else "this card"
         return f"torch {torch} has no kernels for {kind}", _cure(card, cuda)
     if not cuda:
         return f"torch {torch} is a build without CUDA", _cure(card, cuda)
@@ -112,12 +37,16 @@ def diagnose(card: Hardware, torch: str, cuda: str | None, error: str) -> tuple[
         reason = f"its driver is {card.driver}, and torch {torch} with CUDA {cuda} needs {needed} or newer"
         return reason, _cure(card, cuda)
     if not card.driver:
-        return (
-            f"NVIDIA's driver does not answer ({error})",
-            f"install driver {needed or max(DRIVERS.values())} or newer, so that `nvidia-smi` works; "
-            "a container needs `docker run --gpus all` or `apptainer --nv`",
-        )
+        return f"NVIDIA's driver does not answer ({error})", install_driver(needed)
     return error, "look at `nvidia-smi` and CUDA_VISIBLE_DEVICES; after a driver update, restart the machine"
+
+
+def install_driver(oldest: int = 0) -> str:
+    """Return the cure for a card without a driver; ``oldest`` is the one that torch needs, if known."""
+    return (
+        f"install driver {oldest or max(DRIVERS.values())} or newer, so that `nvidia-smi` works; "
+        "a container needs `docker run --gpus all` or `apptainer --nv`"
+    )
 
 
 def _branch(driver: str) -> int:
@@ -125,11 +54,11 @@ def _branch(driver: str) -> int:
     return int(driver.partition(".")[0])
 
 
-def _cure(card: Hardware, installed: str | None) -> str:
+def _cure(card: Listing, installed: str | None) -> str:
     """Say what to install: another build of torch if one runs with this driver, or else a driver."""
     if any(Path(sys.prefix, "conda-meta").glob("pytorch-[0-9]*.json")):
         return _cure_with_conda(card, installed)
-    builds = [cuda for cuda, (low, high) in BUILDS.items() if low <= (card.capability or low) <= high]
+    builds = [cuda for cuda, (low, high) in BUILDS.items() if low <= float(card.capability or low) <= high]
     if not builds:
         return f"torch {TORCH} has no build for this card; https://pytorch.org/get-started lists all builds"
     ready = [cuda for cuda in builds if not card.driver or _branch(card.driver) >= DRIVERS[cuda[0]]]
@@ -144,7 +73,7 @@ def _cure(card: Hardware, installed: str | None) -> str:
     return install if ready else f"{driver}, and {install}"
 
 
-def _cure_with_conda(card: Hardware, installed: str | None) -> str:
+def _cure_with_conda(card: Listing, installed: str | None) -> str:
     """Say what to do about conda's torch; pip must not replace it under the packages compiled against it."""
     if card.driver and _branch(card.driver) < DRIVERS[12]:
         return f"update NVIDIA's driver to {DRIVERS[12]} or newer"

@@ -1,0 +1,1 @@
+"""Answers "which device, and is it sound?" for the workflow, the extractors, the trainers and predictions."""
