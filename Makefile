@@ -28,7 +28,7 @@ MARKED = -m $(1) $(sort $(shell grep -rlw --include 'test_*.py' 'mark\.$(1)' tes
 # Some containers set it. Every process would compile its modules again: three seconds of a training are torch's.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo help coverage lint lint-systems format schema lock docs clean conda-environments release-environments
+.PHONY: demo gpu-report help coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
 .PHONY: test-windows test-macos test-oldest test-newest test-thorough test-rtsp test-latex
@@ -91,6 +91,10 @@ test-rtsp: .venv/dev
 test-latex: .venv/dev
 	@$(INSTALL_LATEX)
 	$(BIN)/python -m pytest $(call MARKED,latex)
+
+## gpu-report: checks, measures and tests your GPU within ten minutes, and writes gpu-report.txt
+gpu-report: .venv/dev
+	@$(BIN)/python -m benchmarks.gpu_report
 
 test-gpu: .venv/dev
 	$(BIN)/python -m pytest -m gpu

@@ -1,7 +1,8 @@
-"""Time and memory of a step that contrasts four batches by gradient caching, against a step of one batch.
+"""Time and memory of a step that contrasts four batches in the least memory, against a step of one batch.
 
     python -m benchmarks.global_batch [--quick] [--device cuda]
 
+No pass keeps its activations, so each is repeated (gradient caching).
 Networks, clips and batches are the paper's. With ``--quick``, the networks are a quarter as wide, and a batch
 has 4 clips of 64 px. A step includes the augmentation and the optimiser. The memory is the peak of the
 tensors that it allocates, without weights and optimiser state. On a CPU, the time is that of one thread.
@@ -54,6 +55,8 @@ def make_step(here: World, name: str, stage: Stage, clip: Clip, network: Network
             settings=settings,
             loss=CoConLoss(settings.loss, preset),
         )
+    if trainer.cache:
+        trainer.cache.kept = []
     batches = [batch._replace(views={view: batch.views[view] for view in views}) for batch in trainer.loader]
 
     def step() -> None:

@@ -23,11 +23,10 @@ def product(task: Task, name: str) -> Row:
     side = 64 if task.quick else 8192
     dtype = torch.bfloat16 if name == "bf16" else torch.float32
     a, b = (torch.randn(side, side, device=task.place).to(dtype) for _ in range(2))
-    out = torch.empty_like(a)
     before = torch.backends.cuda.matmul.allow_tf32
     torch.backends.cuda.matmul.allow_tf32 = name == "tf32"
     try:
-        rate = _rate(task, lambda: torch.mm(a, b, out=out), 3 if name == "fp32" else _TOGETHER)
+        rate = _rate(task, lambda: torch.mm(a, b), 3 if name == "fp32" else _TOGETHER)
     finally:
         torch.backends.cuda.matmul.allow_tf32 = before
     return {"rate": _rounded(rate * 2 * side**3 / 1e12), "unit": "TFLOP/s", "side": side}
@@ -44,7 +43,7 @@ def copy(task: Task) -> Row:
 def upload(task: Task) -> Row:
     """Measure copies from the host's pinned memory to the card."""
     size = 1 << (16 if task.quick else 28)
-    host = torch.zeros(size, dtype=torch.uint8, pin_memory=task.place.type == "cuda")
+    host = torch.empty(size, dtype=torch.uint8, pin_memory=task.place.type == "cuda")
     target = torch.empty(size, dtype=torch.uint8, device=task.place)
     rate = _rate(task, lambda: target.copy_(host, non_blocking=True), _TOGETHER)
     return {"rate": _rounded(rate * size / 1e9), "unit": "GB/s"}

@@ -2,22 +2,17 @@
 
 from __future__ import annotations
 
-import os
 import shutil
-import subprocess
-import sys
 import tempfile
-import time
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from benchmarks.on_gpu.rows import Measurement, Row, Skipped, Task, forget_peak, peak_mb
+from benchmarks.on_gpu.rows import Measurement, Row, Task, forget_peak, peak_mb
 from benchmarks.on_gpu.tvl1 import TRAFFIC, pixel_iterations
 from cocon.config.schema import Tvl1PresetParameters
-from cocon.machine.host import available_cores
 from view_extractors.base import Output, Resources
 from view_extractors.flow.tvl1.scheme import scheme_of
 from view_extractors.pipeline.estimate import write_sample
@@ -50,10 +45,7 @@ def measurements(task: Task) -> Iterator[Measurement]:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         videos = write(usual, folder / "videos")
         clips = write(short, folder / "short")
-        for preset in ("exact", "fast"):
-            name = f"extraction flow {preset}"
-            yield Measurement(name, 15, partial(flow, task, usual, videos, folder, preset))
-        yield Measurement("extraction flow, command", 20, partial(command, task, folder))
+        yield Measurement("extraction flow exact", 10, partial(flow, task, usual, videos, folder, "exact"))
         name = "extraction flow, short videos"
         yield Measurement(name, 15, partial(flow, task, short, clips, folder, "exact"))
 
@@ -76,7 +68,7 @@ def settings(task: Task, preset: str) -> str:
 
 def flow(task: Task, sort: Sort, videos: dict[str, Path], folder: Path, preset: str) -> Row:
     """Measure flow extraction in this process, after one untimed video on which the kernels compile."""
-    resources = Resources(available_cores(), task.device)
+    resources = Resources(task.cores, task.device)
 
     def run(chosen: dict[str, Path], run_name: str) -> tuple[float, dict[str, float], int]:
         output = Output(
@@ -98,21 +90,3 @@ def flow(task: Task, sort: Sort, videos: dict[str, Path], folder: Path, preset: 
         **{f"{stage}_ms": round(1000 * busy[stage] / frames, 3) for stage in STAGES},
         **{f"{stage}_busy": round(busy[stage] / seconds, 2) for stage in STAGES},
     }
-
-
-def command(task: Task, folder: Path) -> Row:
-    """Measure the whole command ``view-extractors flow``, including its start."""
-    if task.quick:
-        raise Skipped("not in the smoke test")
-    arguments = ("flow", str(folder / "videos"), "--output", str(folder / "command.h5"))
-    began = time.perf_counter()
-    subprocess.run(
-        [sys.executable, "-m", "view_extractors", *arguments, "--device", task.device],
-        check=True,
-        capture_output=True,
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(map(str, filter(None, sys.path)))},
-        timeout=max(1, task.left()),
-    )
-    took = time.perf_counter() - began
-    frames = USUAL.frames * len(list((folder / "videos").iterdir()))
-    return {"rate": round(frames / took, 1), "unit": "frames/s", "seconds": round(took, 1)}

@@ -18,7 +18,6 @@ from benchmarks.on_gpu.steps import SMALL, SMALL_CLIP
 from benchmarks.train_step import NETWORK, SEED, clip_of
 from cocon.data.cropping import crop_size
 from cocon.features.clips.encode import encode_videos
-from cocon.machine.host import available_cores
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
@@ -101,7 +100,7 @@ def alone(task: Task) -> Row:
 
 def of_videos(task: Task, shards_: ShardSet, videos: int) -> Row:
     """Measure encoding from shards with a worker per spare core, including the workers' start."""
-    workers = 0 if task.quick else max(1, min(available_cores() - 1, 16))
+    workers = 0 if task.quick else task.cores - 1
     forget_peak(task.place)
     began = time.perf_counter()
     windows = int(encoded(task, shards_, videos, task.place, workers).windows.sum())

@@ -1,4 +1,4 @@
-"""One part of the table, in a process of its own: a fault on the GPU ends that process and no other.
+"""One part of the report, in a process of its own: a fault on the GPU ends that process and no other.
 
     python -m benchmarks.on_gpu.part NAME TASK
 
@@ -13,84 +13,81 @@ import signal
 import subprocess
 import sys
 import tempfile
-import threading
-from collections.abc import Callable, Iterable, Iterator
+import time
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
 
-from benchmarks.on_gpu.rows import Measurement, Row, Task, measured
+from benchmarks.on_gpu.rows import Row, Task, measured
 
-_MARK = "row of benchmarks.gpu: "
-#: The module and the function of each part, the most important part first.
-PARTS = {
-    "card": ("card", "measurements"),
-    "tvl1": ("tvl1", "measurements"),
-    "steps": ("steps", "measurements"),
-    "shards": ("steps", "with_shards"),
-    "features": ("features", "measurements"),
-    "extraction": ("extraction", "measurements"),
-    "compile": ("steps", "compiled"),
-    "graph": ("steps", "graphs"),
-}
+REPOSITORY = Path(__file__).resolve().parents[2]
+_MARK = "row of benchmarks.gpu_report: "
+#: The modules that measure the table, the most important first.
+PARTS = ("card", "steps", "tvl1", "extraction", "features")
+#: The report shows so many of the last lines of a command.
+_SHOWN_LINES = 60
 
 
 def rows_of(name: str, task: Task) -> Iterator[tuple[str, Row]]:
     """Measure a part in this process and yield its rows."""
-    module, function = PARTS[name]
-    list_measurements: Callable[[Task], Iterable[Measurement]] = getattr(
-        importlib.import_module(f"benchmarks.on_gpu.{module}"), function
-    )
-    yield from measured(task, name, list_measurements(task))
+    module = importlib.import_module(f"benchmarks.on_gpu.{name}")
+    yield from measured(task, name, module.measurements(task))
 
 
 def in_a_process(name: str, task: Task) -> Iterator[tuple[str, Row]]:
-    """Yield the rows of a part from a new process, which is stopped when the time is up.
-
-    A process that fails adds a row, named after the part, with the last line of its standard error.
-    """
+    """Yield the rows of a part from a new process. If that fails or is stopped, a last row says so."""
     command = [sys.executable, "-m", "benchmarks.on_gpu.part", name, json.dumps(asdict(task))]
-    path = os.pathsep.join([str(Path(__file__).parents[2]), os.environ.get("PYTHONPATH", "")])
-    with tempfile.TemporaryFile("w+", errors="replace") as messages:
+    lines, ending = _run(command, task, REPOSITORY, {})
+    for text in lines:
+        if text.startswith(_MARK):
+            row_name, row = json.loads(text.removeprefix(_MARK))
+            yield row_name, row
+    if "rate" not in ending:
+        yield name, ending
+
+
+def outcome_of(
+    name: str,
+    command: Sequence[str],
+    task: Task,
+    folder: Path = REPOSITORY,
+    environment: Mapping[str, str] = {},
+) -> Iterator[str | tuple[str, Row]]:
+    """Run a command, and yield the end of its output, and a row with its seconds or its failure."""
+    lines, ending = _run(command, task, folder, environment)
+    yield from lines[-_SHOWN_LINES:]
+    yield name, ending
+
+
+def _run(
+    command: Sequence[str], task: Task, folder: Path, environment: Mapping[str, str]
+) -> tuple[list[str], Row]:
+    """Return the lines that a command prints until the time is up, and a row that says how it has ended."""
+    began = time.perf_counter()
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
         process = subprocess.Popen(
             command,
-            stdout=subprocess.PIPE,
-            stderr=messages,
-            text=True,
-            env={**os.environ, "PYTHONPATH": path},
+            cwd=folder,
+            env={**os.environ, **environment},
+            stdout=output,
+            stderr=output,
             start_new_session=True,
         )
-        timed_out = threading.Event()
-
-        def stop() -> None:
-            timed_out.set()
-            _kill(process)
-
-        timer = threading.Timer(max(1.0, task.left()), stop)
-        timer.start()
         try:
-            assert process.stdout is not None
-            for text in process.stdout:
-                if text.startswith(_MARK):
-                    row_name, row = json.loads(text.removeprefix(_MARK))
-                    yield row_name, row
-            status = process.wait()
+            status = process.wait(max(0, task.left()))
+        except subprocess.TimeoutExpired:
+            status = None
         finally:
-            timer.cancel()
-            _kill(process)
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
             process.wait()
-        if timed_out.is_set():
-            yield name, {"skipped": "the minutes are over"}
-        elif status:
-            messages.seek(0)
-            lines = [text.strip() for text in messages if text.strip()]
-            last = lines[-1][:200] if lines else ""
-            yield name, {"failed": f"exit status {status}: {last}"}
-
-
-def _kill(process: subprocess.Popen[str]) -> None:
-    """End a process and those that it started."""
-    with contextlib.suppress(ProcessLookupError, PermissionError):
-        os.killpg(process.pid, signal.SIGKILL)
+        output.seek(0)
+        lines = [text.rstrip() for text in output if text.strip()]
+    if status is None:
+        return lines, {"skipped": "the minutes are over"}
+    if status:
+        return lines, {"failed": f"exit status {status}: {''.join(lines[-1:])[:200]}"}
+    return lines, {"rate": round(time.perf_counter() - began, 1), "unit": "s"}
 
 
 def main() -> None:

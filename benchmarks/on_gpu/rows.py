@@ -1,4 +1,4 @@
-"""Rows of the table of benchmarks.gpu: what measures them, under which limits, and how they are printed."""
+"""Rows of the table of a GPU's report: what measures them, under which limits, and how they are printed."""
 
 import gc
 import time
@@ -20,15 +20,17 @@ class Task:
     """What all parts of a run share.
 
     Attributes:
-        device: name of the torch device; ``cpu`` with ``quick`` is the smoke test.
+        device: name of the torch device.
         quick: whether sizes are as small as possible.
         end: the deadline, in seconds of ``time.time``.
+        cores: those that it may use.
         peaks: the card's peak rates: TFLOP/s as ``bf16``, ``tf32``, ``fp32``; GB/s as ``copy``.
     """
 
     device: str
     quick: bool
     end: float
+    cores: int = 1
     peaks: dict[str, float] = field(default_factory=dict)
 
     @property
@@ -40,7 +42,7 @@ class Task:
         return self.end - time.time()
 
     def seconds(self, normal: float) -> float:
-        """Return how long to measure a rate: ``normal`` seconds, or only a moment in the smoke test."""
+        """Return how long to measure a rate: ``normal`` seconds, or only a moment in a rehearsal."""
         return 0.05 if self.quick else normal
 
     def share(self, per_second: float, peak: str) -> float | None:

@@ -1,301 +1,185 @@
-"""The pretraining step with four views, at 16 and 64 clips: with each switch, from memory and from shards,
-compiled, and as a CUDA graph.
-"""
+"""The trainings of `eval_hmdb51`, as its jobs run them: with the paper's recipe, and from shards."""
 
 import itertools
+import multiprocessing
 import tempfile
 import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import torch
-from torch.utils.data import Dataset
 from torch.utils.flop_counter import FlopCounterMode
 
 from benchmarks.on_gpu import shards
-from benchmarks.on_gpu.rows import (
-    Measurement,
-    Row,
-    Skipped,
-    Task,
-    calls_per_second,
-    forget_peak,
-    peak_mb,
-    synchronise,
-)
+from benchmarks.on_gpu.rows import Measurement, Row, Task, forget_peak, peak_mb, synchronise
 from benchmarks.train_step import NETWORK, clip_of, make_trainer
-from cocon.config.schema import Augmentation, Clip, Network
-from cocon.data.augmentation import Augment, by_operations, way_on
-from cocon.data.clips import ClipDataset, Clips
-from cocon.machine.host import available_cores
+from cocon.config import merged
+from cocon.config.load import load_settings
+from cocon.config.schema import Clip, Network, Recipe
+from cocon.data.clips import ClipDataset
+from cocon.evaluation.finetune import ClassifierTrainer
+from cocon.evaluation.labelled_clips import LabelledClips
+from cocon.models.classifier import Classifier
 from cocon.registry.views import VIEWS
+from cocon.shards import ShardSet
 from cocon.training.devices import World, keep_freed_memory
+from cocon.training.initialise import initial_network
+from cocon.training.loop import Loop
+from cocon.training.step import in_groups
 from cocon.training.trainer import Trainer
+from cocon.training.trial import trial_trainer, unsaved_run
 
-BATCHES = (64, 16)
 SMALL = Network(layers=(1, 1, 1, 1), width=8, features=16, dropout=0.0)
 SMALL_CLIP = Clip(blocks=4, frames_per_block=2, predicted_blocks=1, crop=dict.fromkeys(VIEWS, 32))
-#: Each variant turns one default switch off; tf32 matters only where amp is off too.
-VARIANTS: dict[str, dict[str, Any]] = {
-    "amp off": {"amp": "off"},
-    "amp, tf32 off": {"amp": "off", "tf32": False},
-    "channels_last_3d off": {"channels_last_3d": False},
-    "fused_optimiser off": {"fused_optimiser": False},
-    "pin_memory off": {"pin_memory": False},
-}
-SECONDS = 3.0
-
-
-def batches(task: Task) -> tuple[int, ...]:
-    return (4, 2) if task.quick else BATCHES
+SECONDS = 4.0
+#: The videos are repeated to the size of UCF101's training split, so that no epoch ends.
+VIDEOS = 9537
+#: The workers of a fine-tuning that shares a GPU with eight cores; see cocon/planning/sharing.py.
+SHARING_WORKERS = {"rgb": 3, "flow": 1, "mask": 1, "pose": 1}
 
 
 def measurements(task: Task) -> Iterator[Measurement]:
-    """Yield the check against the CPU and the measurements from memory, without compilation."""
-    yield Measurement("step check", 15, partial(check, task))
-    for clips in batches(task):
-        yield Measurement(f"step {clips}", 10, partial(from_memory, task, clips, {}))
-    yield Measurement("step augmentation", 10, partial(augmentation, task, batches(task)[0]))
-    for clips, (name, switches) in itertools.product(batches(task), VARIANTS.items()):
-        yield Measurement(f"step {clips} {name}", 8, partial(from_memory, task, clips, switches))
-
-
-def with_shards(task: Task) -> Iterator[Measurement]:
-    """Yield the measurements that load their batches from shards."""
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        videos = max(batches(task))
-        sets = shards.write(folder, videos, 24 if task.quick else 125)
-        for clips in batches(task):
+    """Yield the check against the CPU, and the trainings, the most important first."""
+    keep_freed_memory()
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        shards.write(folder, *((2, 24) if task.quick else (16, 180)))
+        yield Measurement("step check", 15, partial(check, task))
+        yield Measurement("stage 2", 25, partial(stage2, task, folder))
+        yield Measurement("fine-tunings together", 30, partial(together, task, folder))
+        for view in ("rgb", "pose"):
+            yield Measurement(f"stage 1 {view}", 10, partial(stage1, task, folder, view))
             yield Measurement(
-                f"step {clips} from shards", 20, partial(from_shards, task, clips, sets, videos)
+                f"fine-tuning {view}", 10, partial(finetuning, task, folder, view, task.cores - 1)
             )
 
 
-def compiled(task: Task) -> Iterator[Measurement]:
-    """Yield the measurements with ``torch.compile``."""
-    for clips in batches(task):
-        yield Measurement(f"step {clips} compile", 60, partial(from_memory, task, clips, {"compile": True}))
+def recipe_of(task: Task, workers: int) -> Recipe:
+    """Return the recipe of the paper, or a tiny one, with so many workers in each training."""
+    recipe = load_settings().recipe_of("hmdb51").model_dump(exclude_unset=True)
+    stage = {"batch_size": 2, "global_batch_size": 8} if task.quick else {"global_batch_size": 64}
+    sizes = {"clip": SMALL_CLIP.model_dump(), "network": SMALL.model_dump()} if task.quick else {}
+    pretraining = {"workers": workers, "stage1": stage, "stage2": stage}
+    running = {"pretraining": pretraining, "evaluation": {"finetune": {"workers": workers}}}
+    return Recipe.model_validate(merged(recipe, sizes, running))
 
 
-def graphs(task: Task) -> Iterator[Measurement]:
-    """Yield the measurements of what a CUDA graph of the step would gain."""
-    for clips in batches(task):
-        yield Measurement(f"step {clips} graph", 15, partial(as_a_graph, task, clips))
+def repeated(frames: ShardSet) -> list[str]:
+    return list(itertools.islice(itertools.cycle(frames.videos), VIDEOS))
 
 
-def trainer_of(task: Task, clips: int, folder: str, settings: dict[str, Any], data: Any = None) -> Trainer:
-    """Return a trainer on the device."""
-    clip, network = (SMALL_CLIP, SMALL) if task.quick else (clip_of(False), NETWORK)
-    return make_trainer(clip, clips, settings, Path(folder), task.place, data, network)
+def pretrainer(task: Task, folder: Path, views: Sequence[str]) -> Trainer:
+    """Return the trainer of stage 1 for one view, and of stage 2 for several."""
+    recipe = recipe_of(task, task.cores - 1)
+    sets = {view: ShardSet.of_folder(folder / view) for view in views}
+    clips = ClipDataset(sets, repeated(sets[views[0]]), recipe.clip, recipe.pretraining.augmentation)
+    stage, preset = ("stage1", "cpc") if len(views) == 1 else ("stage2", "cocon")
+    return trial_trainer(recipe, views, clips, World(task.place), stage, preset)
 
 
-def from_memory(task: Task, clips: int, switches: dict[str, Any]) -> Row:
-    """Measure steps on one batch in host memory, which is sent to the GPU and augmented each time."""
-    if task.place.type == "cpu" and switches.get("compile"):
-        raise Skipped("on a GPU only")
-    with tempfile.TemporaryDirectory() as folder:
-        trainer = trainer_of(task, clips, folder, switches)
-        data = next(iter(trainer.loader))
-        return rate_of(task, trainer, clips, itertools.repeat(data))
+def stage1(task: Task, folder: Path, view: str) -> Row:
+    trainer = pretrainer(task, folder, [view])
+    return rate_of(task, trainer, steps_of(trainer))
 
 
-def from_shards(task: Task, clips: int, sets: Any, videos: int) -> Row:
-    """Measure steps on batches that a worker per spare core loads from shards, without a frame cache."""
-    clip = SMALL_CLIP if task.quick else clip_of(False)
-    workers = 1 if task.quick else max(1, min(available_cores() - 1, 16))
-    ids = [str(number) for number in range(videos)]
-    data: Dataset[Clips] = ClipDataset(sets, ids, clip, Augmentation())
-    with tempfile.TemporaryDirectory() as folder:
-        trainer = trainer_of(task, clips, folder, {"workers": workers}, data)
-        row = rate_of(task, trainer, clips, epochs(trainer))
-    return {**row, "workers": workers}
-
-
-def augmentation(task: Task, clips: int) -> Row:
-    """Measure the augmentation of a batch on the device, by fused kernels and by torch operations.
-
-    The share counts what has to be moved: every byte read once, and every value written once as float32.
-    """
-    with tempfile.TemporaryDirectory() as folder:
-        trainer = trainer_of(task, clips, folder, {})
-        views = {view: x.to(task.place) for view, x in next(iter(trainer.loader)).views.items()}
-        augmenter = trainer.augmenter
-        clip = trainer.clip
-    draws = {}
-    for view, x in views.items():
-        drawn = augmenter._draw(len(x), x.shape[1], view, torch.Generator().manual_seed(0))
-        draws[view] = {name: values.to(task.place) for name, values in drawn.items()}
-
-    def augment_with(way: Augment) -> dict[str, torch.Tensor]:
-        return {view: way(x, view, draws[view], clip) for view, x in views.items()}
-
-    way = way_on(task.place)
-    actual = augment_with(way)
-    expected = augment_with(by_operations)
-    difference = max(float((actual[view] - expected[view]).abs().max()) for view in views)
-    del actual, expected
-    forget_peak(task.place)
-    rate = calls_per_second(lambda: augment_with(way), task.place, task.seconds(1))
-    memory = peak_mb(task.place)
-    unfused_rate = calls_per_second(lambda: augment_with(by_operations), task.place, task.seconds(1))
-    return {
-        "rate": round(rate * clips, 1),
-        "unit": "clips/s",
-        "share": task.share(rate * 5 * sum(x.numel() for x in views.values()), "copy"),
-        "memory_mb": memory,
-        "agrees": difference < 1e-3,
-        "by_operations": round(unfused_rate * clips, 1),
-        "fused": way is not by_operations,
-    }
-
-
-def epochs(trainer: Trainer) -> Iterator[Clips]:
-    """Yield the batches of one epoch after another, without end."""
-    for epoch in itertools.count():
-        trainer.order.epoch = epoch
-        yield from trainer.loader
-
-
-def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> Row:
-    """Measure consecutive steps; as in training, a step's values are read after the next is launched."""
-    device = task.place
-    compiled = trainer.switches.compiled
-    if device.type == "cpu":
-        keep_freed_memory()
-    trainer.model.train()
-    forget_peak(device)
-    began = time.perf_counter()
-    flop = None
-    if compiled:
-        trainer.training_step([next(data)]).read()
-    else:
-        with FlopCounterMode(display=False) as counter:
-            trainer.training_step([next(data)]).read()
-        flop = counter.get_total_flops() / clips
-    first = time.perf_counter() - began
-    for _ in range(0 if task.quick else 3):
-        trainer.training_step([next(data)]).read()
-    synchronise(device)
-    waited = 0.0
-    steps = 0
-    unread = None
-    began = time.perf_counter()
-    seconds = task.seconds(SECONDS)
-    while steps < (1 if task.quick else 3) or time.perf_counter() - began < seconds:
-        before = time.perf_counter()
-        batch = next(data)
-        waited += time.perf_counter() - before
-        values = trainer.training_step([batch])
-        if unread is not None:
-            unread.read()
-        unread = values
-        steps += 1
-    loss = unread.read()["loss"] if unread is not None else 0.0
-    synchronise(device)
-    took = time.perf_counter() - began
-    rate = clips * steps / took
-    switches = trainer.switches
-    if switches.amp != "off":
-        peak = "bf16"
-    elif switches.tf32:
-        peak = "tf32"
-    else:
-        peak = "fp32"
-    return {
-        "rate": round(rate, 2),
-        "unit": "clips/s",
-        "share": task.share(rate * flop, peak) if flop else None,
-        "memory_mb": peak_mb(device),
-        "ms_per_step": round(1000 * took / steps, 1),
-        "waiting": round(waited / took, 3),
-        "gflop_per_clip": round(flop / 1e9, 2) if flop else None,
-        "first_step_s": round(first, 1),
-        "loss": round(loss, 3),
-        "switches": str(switches),
-    }
-
-
-def as_a_graph(task: Task, clips: int) -> Row:
-    """Measure the step as one CUDA graph on inputs that stay on the device; ``gain`` is its speed-up.
-
-    Augmentation, the schedule and the values for the log are left out. On a CPU there is no graph.
-    """
-    device = task.place
-    with tempfile.TemporaryDirectory() as folder:
-        trainer = trainer_of(task, clips, folder, {})
-        trainer.model.train()
-        batch = next(iter(trainer.loader))
-        inputs = trainer.augmenter.batch(batch.views, device, torch.Generator().manual_seed(0))
-    gpu = device.type == "cuda"
-    rate = torch.tensor(trainer.schedule.learning_rate, device=device)
-    optimiser = torch.optim.Adam(
-        trainer.parameters,
-        rate,
-        weight_decay=trainer.settings.weight_decay,
-        fused=gpu or None,
-        capturable=gpu,
+def stage2(task: Task, folder: Path) -> Row:
+    """Measure stage 2; also without loading, and as on a small card, where every pass is repeated."""
+    trainer = pretrainer(task, folder, list(VIEWS))
+    assert trainer.cache
+    steps = steps_of(trainer)
+    batches = next(steps)
+    row = rate_of(task, trainer, steps)
+    row["kept_passes"] = len(trainer.cache.kept)
+    with torch.compiler.set_stance("force_eager"), FlopCounterMode(display=False) as counter:
+        trainer.forward_backward(*trainer.parts_of(batches))
+    flop_per_clip = counter.get_total_flops() / (trainer.batch_size * len(batches))
+    row["share"] = task.share(
+        row["rate"] * flop_per_clip, "tf32" if trainer.switches.amp == "off" else "bf16"
     )
+    row["from_memory"] = rate_of(task, trainer, itertools.repeat(batches), SECONDS / 2)["rate"]
+    trainer.cache.kept = []
+    row["keeping_nothing"] = rate_of(task, trainer, itertools.repeat(batches), SECONDS / 2)["rate"]
+    return row
 
-    def step() -> torch.Tensor:
-        optimiser.zero_grad(set_to_none=True)  # a graph has its own memory for gradients
-        loss = trainer.compute_loss(batch, trainer.encode(inputs), 0)["loss"]
-        loss.backward()
-        optimiser.step()
-        return loss.detach()
 
-    plain = steps_per_second(step, task)
-    forget_peak(device)
-    replay, loss = captured(step, device)
-    graph = steps_per_second(replay, task)
+def finetuning(
+    task: Task, folder: Path, view: str, workers: int, start: Callable[[], object] = object
+) -> Row:
+    """Measure a fine-tuning, which calls ``start`` once it has warmed up."""
+    keep_freed_memory()
+    recipe = recipe_of(task, workers)
+    frames = ShardSet.of_folder(folder / view)
+    clips = LabelledClips(frames, dict.fromkeys(frames.videos, 0), recipe.clip, seed=0, cache_bytes=0)
+    clips.video_ids = repeated(frames)
+    settings = recipe.evaluation.finetune
+    classifier = Classifier(initial_network(view, recipe.network, 0), 51, settings.dropout).to(task.place)
+    trainer = ClassifierTrainer(
+        unsaved_run(World(task.place)), classifier, clips, settings, section="finetune"
+    )
+    return rate_of(task, trainer, steps_of(trainer), start=start)
+
+
+def together(task: Task, folder: Path) -> Row:
+    """Measure the fine-tunings of the four views at the same time, each in a process of its own."""
+    context = multiprocessing.get_context("spawn")
+    with context.Manager() as manager, ProcessPoolExecutor(len(VIEWS), context) as pool:
+        start = partial(manager.Barrier(len(VIEWS)).wait, task.left())
+        rows = {
+            view: pool.submit(finetuning, task, folder, view, SHARING_WORKERS[view], start) for view in VIEWS
+        }
+        rates = {view: row.result()["rate"] for view, row in rows.items()}
+    return {"rate": round(sum(rates.values()), 1), "unit": "clips/s", **rates}
+
+
+def steps_of(trainer: Loop[Any]) -> Iterator[list[Any]]:
+    """Yield the batches of each step, of one epoch after another."""
+    while True:
+        yield from in_groups(trainer.loader, trainer.batches_per_loss)
+        trainer.order.epoch += 1
+
+
+def rate_of(
+    task: Task,
+    trainer: Loop[Any],
+    steps: Iterator[list[Any]],
+    seconds: float = SECONDS,
+    start: Callable[[], object] = object,
+) -> Row:
+    """Measure consecutive steps; as in training, a step's values are read after the next is launched."""
+    trainer.model.train()
+    forget_peak(task.place)
+    began = time.perf_counter()
+    unread = trainer.training_step(next(steps))
+    first = time.perf_counter() - began
+    # These steps use up what the workers have loaded in advance.
+    for _ in range(0 if task.quick else 3 + 2 * trainer.workers // trainer.batches_per_loss):
+        trainer.training_step(next(steps)).read()
+    start()
+    waited = 0.0
+    count = 0
+    began = time.perf_counter()
+    while not count or time.perf_counter() - began < task.seconds(seconds):
+        before = time.perf_counter()
+        batches = next(steps)
+        waited += time.perf_counter() - before
+        values = trainer.training_step(batches)
+        unread.read()
+        unread = values
+        count += 1
+    synchronise(task.place)
+    took = time.perf_counter() - began
     return {
-        "rate": round(clips * graph, 2),
+        "rate": round(count * trainer.batch_size * trainer.batches_per_loss / took, 1),
         "unit": "clips/s",
-        "memory_mb": peak_mb(device),
-        "ms_per_step": round(1000 / graph, 1),
-        "without_graph": round(clips * plain, 2),
-        "gain": round(graph / plain, 3),
-        "loss": round(float(loss), 3),
+        "memory_mb": peak_mb(task.place),
+        "waiting": round(waited / took, 2),
+        "workers": trainer.workers,
+        "first_step_s": round(first, 1),
+        "switches": str(trainer.switches),
     }
-
-
-def steps_per_second(step: Callable[[], object], task: Task) -> float:
-    """Return the rate of steps that are launched without waiting, as in training, after two to warm up."""
-    step()
-    synchronise(task.place)
-    began = time.perf_counter()
-    step()
-    synchronise(task.place)
-    count = max(2, round(task.seconds(SECONDS) / (time.perf_counter() - began)))
-    began = time.perf_counter()
-    for _ in range(count):
-        step()
-    synchronise(task.place)
-    return count / (time.perf_counter() - began)
-
-
-def captured(
-    step: Callable[[], torch.Tensor], device: torch.device
-) -> tuple[Callable[[], object], torch.Tensor]:
-    """Return a function that replays the step as a CUDA graph, and the tensor that receives its loss.
-
-    On a CPU, the function is the step itself.
-    """
-    if device.type != "cuda":
-        return step, step()
-    side = torch.cuda.Stream(device)  # a capture must follow runs on another stream than the default one
-    side.wait_stream(torch.cuda.current_stream(device))
-    with torch.cuda.stream(side):
-        for _ in range(3):
-            step()
-    torch.cuda.current_stream(device).wait_stream(side)
-    graph = torch.cuda.CUDAGraph()
-    with torch.cuda.graph(graph):
-        loss = step()
-    return graph.replay, loss
 
 
 def check(task: Task) -> Row:

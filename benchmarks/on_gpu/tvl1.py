@@ -1,7 +1,7 @@
 """TV-L1: is the GPU's answer the CPU's, and how many pairs per second?
 
 Frames are those of a real clip (COCON_SHARED_DATA, default ../shared/data), scaled to the size, or, where
-there is none, a rendered texture that moves. A row per size and preset:
+there is none, a rendered texture that moves. Each row has:
 
 - rate: pairs/s from grey frames in the host's memory to the stored bytes there, by the fused kernels;
   median of the calls. Each call has as many pairs as the GPU works on at once; ``of_30`` and ``of_120``
@@ -33,15 +33,15 @@ from view_extractors.flow.base import flow_to_bytes, rescale_flow
 from view_extractors.flow.tvl1 import batched, cpu, on_gpu
 from view_extractors.flow.tvl1.scheme import Scheme, scheme_of
 
-#: (h, w), the most important first
-SIZES = ((240, 320), (128, 128), (720, 1280))
-QUICK_SIZES = ((48, 64), (32, 32), (40, 40))
+#: (h, w) and the preset of each row
+SIZES = ((240, 320), (720, 1280))
+QUICK_SIZES = ((48, 64), (40, 40))
 PRESETS = ("exact", "fast")
 CLIP = Path("clips/ucf101/SoccerJuggling/v_SoccerJuggling_g23_c01.avi")
 STORED_SIDE = 150
 BOUND = 20.0
 #: how long each row is measured
-SECONDS = 3.0
+SECONDS = 2.0
 #: pairs of the smaller batches
 SMALLER = (30, 120)
 #: bytes that a pixel moves in an iteration: four per launch, see docs/views.md
@@ -132,10 +132,10 @@ def measurements(task: Task) -> Iterator[Measurement]:
     pixels = 4 * 48 * 64 if task.quick else on_gpu._PIXELS
     most = 1 + pixels // min(h * w for h, w in sizes)
     frames = real(most) or rendered(min(most, 64))
-    for (height, width), preset in itertools.product(sizes, PRESETS):
+    for (height, width), preset in zip(sizes, PRESETS, strict=True):
         wanted = 1 + max(1, pixels // (height * width))
         name = f"tvl1 {width}x{height} {preset}"
-        yield Measurement(name, 20, partial(row, task, frames, (height, width), wanted, preset, fused))
+        yield Measurement(name, 12, partial(row, task, frames, (height, width), wanted, preset, fused))
 
 
 def row(task: Task, frames: Pictures, size: tuple[int, int], wanted: int, preset: str, fused: bool) -> Row:

@@ -95,6 +95,11 @@ def test_both_training_steps_have_the_same_loss() -> None:
     assert found["trainer"]["loss"] == pytest.approx(found["plain"]["loss"], rel=1e-3)
 
 
+def test_a_worker_is_compared_with_the_bare_decoding() -> None:
+    found = smoke("loader")
+    assert found["ratio"] == pytest.approx(found["decoding"] / found["worker"], abs=0.001)
+
+
 def test_gradient_caching_needs_less_memory_than_one_batch_of_all_views() -> None:
     found = smoke("global_batch")
     assert found["stage2"]["memory"] < 1

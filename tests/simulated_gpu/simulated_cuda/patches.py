@@ -132,6 +132,7 @@ def _patch_runtime() -> None:
         mem_get_info=_returning((CARD.total_memory, CARD.total_memory)),
         memory_allocated=_returning(0),
         memory_reserved=_returning(0),
+        reset_peak_memory_stats=_returning(None),
         set_device=_returning(None),
         set_sync_debug_mode=CARD.set_sync_debug_mode,
         stream=contextlib.nullcontext,

@@ -1,14 +1,14 @@
-import json
 import time
 
 import numpy as np
 import pytest
 import torch
 
-from benchmarks import gpu
+from benchmarks import gpu_report
 from benchmarks.on_gpu import part, tvl1
 from benchmarks.on_gpu.rows import Measurement, Skipped, Task, figures, line, measured
 from cocon.config.schema import Tvl1PresetParameters
+from cocon.machine.gpu.choice import Survey
 from view_extractors.flow.tvl1 import batched
 from view_extractors.flow.tvl1.on_gpu import Tvl1OnGpu
 from view_extractors.flow.tvl1.scheme import scheme_of
@@ -16,11 +16,12 @@ from view_extractors.flow.tvl1.scheme import scheme_of
 SCHEME = scheme_of(Tvl1PresetParameters(scales=2, warps=2, iterations=5))
 
 
-def test_without_a_gpu_it_says_so_and_ends(monkeypatch, capsys):
-    monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
-    monkeypatch.setattr("sys.argv", ["gpu"])
-    assert gpu.main() == 0
-    assert capsys.readouterr().out == "no GPU: nothing to measure\n"
+def test_without_a_gpu_it_says_so_and_writes_nothing(monkeypatch, capsys, tmp_path):
+    monkeypatch.setattr(gpu_report, "find_gpus", Survey)
+    monkeypatch.setattr("sys.argv", ["gpu_report", "--output", str(tmp_path / "report.txt")])
+    assert gpu_report.main() == 1
+    assert "there is no CUDA device" in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())
 
 
 def pictures(count: int) -> tvl1.Pictures:
@@ -60,29 +61,12 @@ def task(seconds: float = 600) -> Task:
     return Task("cpu", quick=True, end=time.time() + seconds, peaks={})
 
 
-@pytest.mark.thorough
-def test_all_rows_on_a_cpu(monkeypatch, capsys):
-    monkeypatch.setattr("sys.argv", ["gpu", "--device", "cpu", "--quick"])
-    assert gpu.main() == 0
-    *table, last = capsys.readouterr().out.splitlines()
-    found = json.loads(last)
-    assert not [text for text in table if "failed" in text]
-    for name in (
-        "card bf16: TFLOP/s", "card copy: GB/s", "tvl1 64x48 exact: pairs/s", "tvl1 40x40 fast: agrees",
-        "step check: agrees", "step 4: clips/s", "step 4: share", "step 2 amp off: clips/s",
-        "step 4 from shards: clips/s", "features check: agrees", "features rgb: windows/s",
-        "extraction flow exact: inference_ms", "step 4 graph: clips/s", "step 2 graph: gain",
-    ):  # fmt: skip
-        assert found[name], name
-
-
 def test_a_part_runs_in_a_process_and_its_failure_is_a_row(monkeypatch):
     rows = dict(part.in_a_process("card", task()))
     assert list(rows) == ["card bf16", "card tf32", "card fp32", "card copy", "card upload"]
     assert rows["card fp32"]["rate"] > 0
-    assert dict(part.in_a_process("no part", task())) == {
-        "no part": {"failed": "exit status 1: KeyError: 'no part'"}
-    }
+    failure = dict(part.in_a_process("no_part", task()))["no_part"]["failed"]
+    assert failure.startswith("exit status 1: ModuleNotFoundError")
 
 
 def test_a_part_is_stopped_when_the_minutes_are_over():
