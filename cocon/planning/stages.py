@@ -25,7 +25,7 @@ from cocon.registry.forms import code_or, form_named
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES, MOBILENET, TAUGHT_VIEWS, shards_of, view_named
-from cocon.training.memory import Need, largest_need
+from cocon.training.memory import KEPT_ON_CPU, Need, largest_need
 from cocon.video.decoder import share_kept
 from cocon.workflow.project import Paths
 from cocon.workflow.stages.evaluated import Cell, cells_of, with_starts
@@ -230,8 +230,7 @@ class Plan:
         held_out = settings.validation_fraction
         videos = self.roles.pretrained
         section = getattr(settings, stage)
-        caches_gradients = section.contrasted_clips(job.processes) > section.batch_size * job.processes
-        training_cost = 4 / 3 if caches_gradients else 1  # caching needs a second forward pass
+        training_cost = 1 + self._repeated_share(section, views, job.processes) / 3  # of a forward pass
         clips = self.length(preset)[0] * videos * ((1 - held_out) * training_cost + held_out / 3)
         gpus = self._gpu * job.nodes * job.gpus
         # Processes of a node without GPUs share its threads.
@@ -252,6 +251,15 @@ class Plan:
             trainings * weights * (1 + _CHECKPOINT_FACTOR * kept),
             memory.of_pretraining(self.config, self.dataset, stage, views, self.roles.videos, loaders),
         )
+
+    def _repeated_share(self, section: Stage, views: Sequence[str], processes: int) -> float:
+        """Return the share of a step's activations that do not fit, so that their passes are repeated."""
+        if not section.caches_gradients(processes):
+            return 0.0
+        clips = section.contrasted_clips(processes) / processes
+        needed_mb = clips * sum(memory.activations(self.recipe, view) for view in views)
+        kept_mb = typical.GPU_KEPT_MB if self._gpu else KEPT_ON_CPU / 1e6
+        return 1 - kept_mb / max(needed_mb, kept_mb)
 
     def _features(self) -> Iterator[PlannedJobs]:
         videos = self.roles.labelled

@@ -16,14 +16,13 @@ from typing import Any
 import torch
 from pydantic import Field
 from torch import Tensor
-from torch.utils.data import Dataset
 from torch.utils.flop_counter import FlopCounterMode
 
 from cocon.config.keys_read import Learning
 from cocon.config.schema import Finetune, Recipe
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset, Clips
-from cocon.data.loader import workers_watched
+from cocon.data.loader import CutClips, workers_watched
 from cocon.data.signal_clips import open_view
 from cocon.errors import ShardError
 from cocon.evaluation.finetune import ClassifierTrainer
@@ -216,7 +215,7 @@ def _finetune(
     return _train(trainer, clips, f"evaluation.{protocol}")
 
 
-def _train(loop: Loop[Any], clips: Dataset[Any], section: str) -> float:
+def _train(loop: Loop[Any], clips: CutClips[Any], section: str) -> float:
     """Return the seconds per clip of a training. ``section`` is where the recipe sets its batch size."""
     key = f"{section}.batch_size of the recipe, which is {loop.batch_size}"
     with workers_watched(), loop.threads(), sized_by(key):
@@ -236,12 +235,13 @@ def _infer(frames: ShardSet, videos: Sequence[str], settings: StepSettings, devi
     return _with_loading(seconds / len(clips), clips, workers)
 
 
-def _with_loading(computing: float, clips: Dataset[Any], workers: int) -> float:
+def _with_loading(computing: float, clips: CutClips[Any], workers: int) -> float:
     """Add the loading to a clip's seconds. It is timed apart, since workers load the first steps ahead."""
-    clips[0, 0]  # the first clip opens the files
+    load = clips.read if workers else clips.__getitem__  # workers leave the drawing and scaling to the device
+    load((0, 0))  # the first clip opens the files
     began = perf_counter()
     for number in range(_LOADED_CLIPS):
-        clips[0, number]
+        load((0, number))
     loading = (perf_counter() - began) / _LOADED_CLIPS
     return max(computing, loading / workers) if workers else computing + loading
 

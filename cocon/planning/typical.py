@@ -15,10 +15,12 @@ from cocon.workflow.stages.extraction import backend_of
 
 #: 10^12 operations a second that a GPU keeps up in a training
 GPU_TFLOPS = 10.0
+#: The MB of activations in float32 that such a card, of 12 GB, keeps during a step in half precision.
+GPU_KEPT_MB = 10_000
 #: The operations per second of one core in a training.
 _CORE_FLOPS = 4e10
-#: The seconds for reading and cropping one frame of a clip; a mask is far smaller than the other views.
-_LOADING_SECONDS = {"rgb": 5e-4, "mask": 5e-5}
+#: The seconds for reading and cropping one frame of a clip; most of them go into JPEG.
+_LOADING_SECONDS = {"rgb": 3.5e-4, "flow": 8e-5, "mask": 3e-5, "pose": 4e-5}
 #: This many cores load the clips of a GPU.
 _LOADING_CORES = 7
 #: The preset ``fast`` of TV-L1 takes this share of the time of ``exact``.
@@ -27,7 +29,7 @@ _FAST_TVL1 = 0.425
 _ASPECT = 4 / 3
 _SHORT_SIDE = 240
 #: The operations for such a frame with one person, as ``benchmarks.operations`` counts them.
-_MMPOSE_FLOPS = 82e9
+_MMPOSE_FLOPS = {"square": 82e9, "rectangle": 63e9}
 _DETECTRON2_HEAD_FLOPS = 30e9
 _DETECTRON2_FLOPS_PER_PIXEL = 515e3
 _BYTES_PER_PIXEL = {"rgb": 0.25, "flow": 0.15, "mask": 0.2}
@@ -80,7 +82,7 @@ def view_cost(recipe: Recipe, view: str, device: str) -> ViewCost:
     pixels = section.short_side**2 * _ASPECT
     stored = _BYTES_PER_FRAME.get(view) or pixels * _BYTES_PER_PIXEL.get(view, _BYTES_PER_PIXEL["rgb"])
     on_gpu = backend.may_use_gpu(device)
-    flops = _MMPOSE_FLOPS if backend.name == "mmpose" else 0.0
+    flops = _MMPOSE_FLOPS[section.mmpose.padding] if backend.name == "mmpose" else 0.0
     if (view, backend.name) == ("mask", "detectron2"):
         input_pixels = section.detectron2.frame_short_side**2 * _ASPECT
         flops = _DETECTRON2_HEAD_FLOPS + input_pixels * _DETECTRON2_FLOPS_PER_PIXEL
