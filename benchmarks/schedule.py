@@ -4,12 +4,10 @@
 
 Snakemake runs the whole graph of `eval_hmdb51` with its real scheduler, on a simulated machine. Each job
 sleeps for a fraction of the time that the planner expects at the datasets' full size, and leaves empty files.
+A job that shares its GPU is taken to be as much slower, even if it is alone there.
 No order of the jobs can be shorter than their longest chain, their GPU time over the GPUs, or their core time
 over the cores. The largest of these is the bound. Snakemake's own time counts against the run, and is
 magnified by the same fraction. The last line is one JSON object.
-
-Last run: the 767 jobs ended within 4 % of that lower bound, and the printed estimate was within 12 % of the
-run.
 """
 
 import argparse
@@ -33,7 +31,7 @@ from snakemake import cli
 from cocon.config import PROGRAM
 from cocon.config.load import load_settings
 from cocon.config.schema import Config
-from cocon.machine.gpu.check import Card
+from cocon.machine.gpu.cards import Card
 from cocon.machine.gpu.choice import Survey
 from cocon.planning.amount import roles_of
 from cocon.planning.costs import Measured
@@ -70,7 +68,7 @@ class SleepingJobs:
         """Sleep in the place of one of Snakemake's jobs, and create its outputs."""
         seconds = sum(self.expected[job.wildcards.dataset, name] for name in names_in_plan(job))
         self.moments.append(time.monotonic())
-        time.sleep(seconds * self.fraction)
+        time.sleep(seconds * self.fraction * job.resources.get("jobs_per_gpu", 1))
         for output in job.output:
             if output.is_directory:
                 Path(output).mkdir(exist_ok=True)

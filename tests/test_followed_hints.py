@@ -17,6 +17,7 @@ from cocon.datasets.public.get import get
 from cocon.errors import CoConError
 from cocon.files.assets import cache_folder, fetch
 from cocon.machine.gpu import check
+from cocon.machine.gpu.cards import Card
 from cocon.student.runtime import Network, untaught_file
 from tests.datasets.cases import public, put
 from tests.datasets.public.test_get import HMDB_LISTS, HMDB_VIDEOS, contents
@@ -91,6 +92,6 @@ def test_a_gpu_that_was_taken_passes_its_check_in_the_next_run(
     trial = Mock(side_effect=[values, RuntimeError(f"CUDA error: {state}"), values, values])
     monkeypatch.setattr(check, "answer_of", lambda *_: asdict(check.compare(trial, "cpu")))
     verdict_in_new_process = check.verdict_of.__wrapped__
-    card = check.Card(0, "RTX", 1, "8.6")
+    card = Card(0, "RTX", 1, "8.6")
     assert state in verdict_in_new_process("training", card).skipped
     assert replace(verdict_in_new_process("training", card), subject="") == check.Verdict(apart=0.0)

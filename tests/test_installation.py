@@ -18,6 +18,7 @@ import pytest
 
 from cocon.installation import EXTRA_OF, PKG_RESOURCES, failed_import, how_to_install
 from cocon.machine.exit_status import explain
+from cocon.machine.gpu.choice import ask_torch
 from cocon.training.provenance import provenance, revision, uncommitted_changes
 from cocon.versions import __version__
 from view_extractors.base import Resources
@@ -59,6 +60,7 @@ WITH_TORCH = {
     "view_extractors.flow.tvl1.kernels.warping",
     "view_extractors.flow.tvl1.on_gpu",
     "view_extractors.gpu_trials",
+    "view_extractors.networks.folding",
     "view_extractors.networks.movenet_torch",
     "view_extractors.networks.tflite",
     "view_extractors.published.clip_queue",
@@ -229,10 +231,12 @@ def test_the_advice_for_a_missing_package_installs_it(requirements: dict[str, se
 
 
 def test_a_gpu_is_used_by_those_who_can_do_without_where_torch_is(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("view_extractors.networks.devices.choose_device", lambda *_: "cuda:0")
-    assert uses_gpu(Resources(device="auto"))
+    with monkeypatch.context() as with_gpu:
+        with_gpu.setattr("view_extractors.networks.devices.choose_device", lambda *_: "cuda:0")
+        assert uses_gpu(Resources(device="auto"))
     assert not uses_gpu(Resources(device="cpu"))
     monkeypatch.setitem(sys.modules, "torch", None)
+    ask_torch.cache_clear()
     assert not uses_gpu(Resources(device="auto"))
     with pytest.raises(ModuleNotFoundError, match="torch"):
         uses_gpu(Resources(device="cuda"))

@@ -10,7 +10,7 @@ import platform
 
 from cocon.errors import CoConError
 from cocon.machine.gpu import check
-from cocon.machine.gpu.cards import device_order, driver_version
+from cocon.machine.gpu.cards import device_order, listed_cards
 from cocon.machine.gpu.choice import find_gpus
 from cocon.text.terminal import say
 from cocon.versions import __version__
@@ -30,7 +30,7 @@ def run(args: argparse.Namespace) -> None:
     """
     installed = [f"{name} {version}" for name in _PACKAGES if (version := check.version_of(name))]
     say(", ".join([f"cocon {__version__}", f"Python {platform.python_version()}", *installed]))
-    say(f"{platform.platform()}, NVIDIA driver {driver_version() or 'not found'}")
+    say(f"{platform.platform()}, NVIDIA driver {next((card.driver for card in listed_cards()), 'not found')}")
     say(f"CUDA_VISIBLE_DEVICES: {os.environ.get('CUDA_VISIBLE_DEVICES', 'not set') or 'empty'}")
     gpus = find_gpus()
     gpus.require()
@@ -40,10 +40,10 @@ def run(args: argparse.Namespace) -> None:
     failed = 0
     for card in gpus.cards:
         say(f"GPU {card.index}: {card}")
-        for name, part in check.PARTS.items():
-            verdict = check.verdict_of(name, card, "always")
+        for part, title in check.PARTS.items():
+            verdict = check.verdict_of(part, card, "always")
             failed += bool(verdict.fault)
-            say("\n    ".join([f"  {part.title}: {_outcome(verdict)}", *verdict.slower]))
+            say("\n    ".join([f"  {title}: {_outcome(verdict)}", *verdict.slower]))
     if failed:
         raise CoConError(
             f"{failed} check{'s' * (failed > 1)} failed",

@@ -13,7 +13,7 @@ from cocon.registry.backends import backend_named
 from cocon.registry.pretrainings import STAGE1
 from cocon.registry.published_models import published_model
 from cocon.registry.views import MOBILENET, MOVEMENT, PARTS, SKELETON, view_named
-from cocon.training.memory import KEPT_ON_CPU
+from cocon.training.memory import KEPT_ON_CPU, Footprint
 from cocon.workflow.stages.extraction import backend_of
 
 MAY_NOT_FIT = "such a job runs alone and may still not fit; fewer views or a smaller batch_size need less"
@@ -36,6 +36,8 @@ _INFERENCE_FACTOR = 0.6
 _RESNET_MB = 250
 #: The same for the aggregator and the predictor, per square of ``network.features``.
 _HEAD_BYTES = 200
+#: Half precision keeps this share of the activations; some stay in float32.
+IN_HALF = 0.56
 #: The numbers that describe a clip in the views without an encoder.
 _WIDTHS = {SKELETON: 2072, MOBILENET: 5904, PARTS: 5568, MOVEMENT: 360, "xclip": 512, "dinov2": 768}
 _OTHER_WIDTH = 2048
@@ -178,6 +180,15 @@ def activations(recipe: Recipe, view: str) -> float:
     if "layers" in network.entry.reads:  # half of them are the stem's
         per_pixel *= (1 + mean(network.layers) / 2) / 2
     return _pixels(recipe, view) * (view_named(view).channels + per_pixel) * _FLOAT_BYTES / _MB
+
+
+def footprint(recipe: Recipe, view: str) -> Footprint:
+    """Estimate what :func:`cocon.training.memory.footprint_of` counts; nothing is known of a plugin."""
+    if recipe.network.of(view).entry.part or view_named(view).is_observed or not view_named(view).is_encoded:
+        return Footprint(0, 0, 0)
+    per_clip = _MB * activations(recipe, view)
+    weights = _MB * _weights(recipe, view) / 2  # without their gradients and the second moment
+    return Footprint(round(weights), round(per_clip), round(IN_HALF * per_clip))
 
 
 def _features(videos: int, width: int) -> float:

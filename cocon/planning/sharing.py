@@ -16,8 +16,6 @@ from cocon.workflow.stages.resources import Gpus
 #: The MB that CUDA itself takes on a card, and those of a network's weights, gradients and two moments.
 _CONTEXT_MB = 600
 _WEIGHTS_MB = 250
-#: Half precision keeps this share of the activations; some stay in float32.
-_IN_HALF = 0.56
 #: With so many MB, the networks of an extraction take batches that keep a GPU busy.
 _EXTRACTION_MB = 3500
 #: The least cores of a training: one launches kernels, and the others load. JPEG takes longest to decode.
@@ -96,4 +94,4 @@ class Sharing:
     def _pass_mb(self, recipe: Recipe, view: str, settings: Training, clips: int) -> float:
         """Return the activations of one batch of a view."""
         is_half = settings.amp == "fp16" or (settings.amp != "off" and self._gpus.has_bf16)
-        return clips * memory.activations(recipe, view) * (_IN_HALF if is_half else 1)
+        return clips * memory.activations(recipe, view) * (memory.IN_HALF if is_half else 1)

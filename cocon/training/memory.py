@@ -4,21 +4,17 @@ Counted are what the encoders keep for the backward pass, the weights and one mo
 itself, the workspaces of convolutions, the loss and the gradients on their way come on top.
 """
 
-import json
-import sys
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cocon.config.schema import Clip, Finetune, Jobs, Network, Recipe, Training
 from cocon.errors import ConfigError
-from cocon.machine.gpu.check import Card
+from cocon.machine.gpu.cards import Card
 from cocon.machine.gpu.choice import free_memory
 from cocon.machine.gpu.errors import gibibytes
 from cocon.registry.encoders import KEYPOINT_MLP
-from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
-from cocon.text.terminal import say
 
 if TYPE_CHECKING:
     import torch
@@ -203,9 +199,3 @@ def footprint_of(view: str, clip: Clip, network: Network) -> Footprint:
 
     weights = _FLOAT * _COPIES * sum(weight.numel() for weight in model.parameters())
     return Footprint(weights, kept(torch.float32), kept(torch.bfloat16))
-
-
-if __name__ == "__main__":  # CLIP NETWORK VIEW ..., for a process that does not import torch
-    load_plugins()
-    sizes = Clip.model_validate_json(sys.argv[1]), Network.model_validate_json(sys.argv[2])
-    say(f"\n{json.dumps({view: asdict(footprint_of(view, *sizes)) for view in sys.argv[3:]})}")

@@ -10,17 +10,17 @@ from snakemake.settings.types import DeploymentMethod
 
 from cocon.datasets.findings import named
 from cocon.machine.gpu.builds import CONDA_CUDA
-from cocon.machine.gpu.cards import listing_of, listings, visible_devices, within_reach
+from cocon.machine.gpu.cards import card_called, listed_cards, visible_devices, within_reach
 from cocon.machine.gpu.choice import Survey, find_gpus
 from cocon.machine.host import allocated_nodes, available_cores, gpu_count
 from cocon.machine.memory import memory_mb
+from cocon.planning.gpu_start import GpuWork, prepare_gpus
 from cocon.planning.memory import MAY_NOT_FIT
 from cocon.planning.needs import Needs
 from cocon.registry.rules import rule_named
 from cocon.text.terminal import size_in_words
 from cocon.wiring.patches.benchmarks import count_forked_jobs
 from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
-from cocon.workflow.checks.gpu_start import GpuWork, prepare_gpus
 from cocon.workflow.project import Project
 from cocon.workflow.setup import backend_choice
 from cocon.workflow.stages.resources import Gpus
@@ -114,12 +114,13 @@ class Machine:
 
     def _measure_cards(self) -> None:
         """Tell the rules the memory and the precision of the GPUs, by which small jobs share them."""
-        listed = listings()
-        of_driver = [listing_of(device, listed) for device in visible_devices()]
-        cards = (self._survey and self._survey.cards) or of_driver
-        if cards and not any(card.is_exclusive for card in of_driver):
+        listed = listed_cards()
+        cards = (
+            self._survey.cards if self._survey else [card_called(name, listed) for name in visible_devices()]
+        )
+        if cards and not any(card.is_exclusive for card in cards):
             self.gpus.card_mb = min(card.memory for card in cards) >> 20
-            self.gpus.has_bf16 = all(float(card.capability or 0) >= 8 for card in cards)
+            self.gpus.has_bf16 = all(card.has_bf16 for card in cards)
 
     def limit_memory(self) -> None:
         """Let local jobs run together only while they fit into the memory, or into that of ``--resources``.

@@ -21,7 +21,7 @@ from cocon.config.defaults import kept_keys
 from cocon.config.load import load_config
 from cocon.datasets.own.following import is_followed
 from cocon.errors import CoConError, ConfigError
-from cocon.machine.gpu.check import Card
+from cocon.machine.gpu.cards import Card
 from cocon.machine.gpu.choice import Survey
 from tests import warm
 from tests.releases.archives import begin_with

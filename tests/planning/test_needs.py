@@ -35,8 +35,11 @@ def needs_of(clips: int, keys: dict[str, Any] | None = None, *, cluster: bool = 
 )
 def test_activations_are_those_that_torch_counts(network: dict[str, Any]) -> None:
     recipe = Recipe.model_validate({"network": network})
-    counted = footprint_of("rgb", recipe.clip, recipe.network).per_clip
-    assert 1e6 * memory.activations(recipe, "rgb") == pytest.approx(counted, rel=0.1)
+    counted = footprint_of("rgb", recipe.clip, recipe.network)
+    estimated = memory.footprint(recipe, "rgb")
+    assert estimated.per_clip == pytest.approx(counted.per_clip, rel=0.1)
+    assert estimated.per_clip_in_half == pytest.approx(counted.per_clip_in_half, rel=0.2)
+    assert estimated.weights < counted.weights + 100e6, "a training that fits would be refused"
 
 
 def test_a_training_on_the_cpu_needs_what_its_batch_takes() -> None:

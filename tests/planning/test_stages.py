@@ -40,7 +40,8 @@ def jobs(plan: Plan) -> dict[str, PlannedJobs]:
     return {jobs.name: jobs for stage in plan.stages() for jobs in stage}
 
 
-def test_what_jobs_cost() -> None:
+def test_what_jobs_cost(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("cocon.planning.stages.KEPT_ON_CPU", 0)
     found = jobs(plan(config_with(mine={"shards": 5})))
     rgb, persons = found["extract rgb"], found["extract pose mask"]
     assert (rgb.count, rgb.seconds, rgb.bytes) == (5, pytest.approx(240), 12e6)
@@ -76,9 +77,13 @@ def test_protocols_cost_what_their_settings_say() -> None:
     assert found["rough rgb"].seconds == pytest.approx(PROBE * 700 * 10)
 
 
-def test_counted_operations_stand_in_for_a_gpu_that_is_not_here() -> None:
+def test_counted_operations_stand_in_for_a_gpu_that_is_not_here(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("cocon.planning.memory.activations", lambda *_: 100)
+    monkeypatch.setattr("cocon.planning.typical.GPU_KEPT_MB", 64 * 100)
     found = jobs(plan(config_with(), gpus=2, gpu_tflops=10))
-    assert found["stage1 flow"].seconds == pytest.approx(0.1 * 100 * (720 * 4 / 3 + 80 / 3))
+    # The card keeps one view of 64 clips, so stage 2 repeats the forward pass of three of its four.
+    assert found["stage1 flow"].seconds == pytest.approx(0.1 * 100 * (720 + 80 / 3))
+    assert found["stage2 cocon"].seconds == pytest.approx(0.3 * 60 * (720 * (1 + 0.75 / 3) + 80 / 3))
     on_gpus = {each.row for each in found.values() if each.gpus}
     assert on_gpus == {"pretrain_stage1", "pretrain_stage2", "features", "finetune"}
     on_cpu = config_with(device="cpu")

@@ -15,6 +15,13 @@ from cocon.workflow.checks.trial import settings_for_estimate
 FRAME = {"decode": 0.001, "inference": 0.036, "write": 0.002, "bytes": 100, "on_gpu": True}
 
 
+@pytest.fixture(autouse=True)
+def nothing_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A step encodes every clip twice, and so has the cost of four passes."""
+    monkeypatch.setattr("cocon.planning.stages.KEPT_ON_CPU", 0)
+    monkeypatch.setattr("cocon.planning.typical.GPU_KEPT_MB", 0)
+
+
 @pytest.fixture
 def summary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.chdir(tmp_path)

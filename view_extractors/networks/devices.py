@@ -69,9 +69,8 @@ def uses_gpu(resources: Resources, part: str = "convolutions") -> bool:
         CoConError: a GPU is requested and cannot be used.
         ModuleNotFoundError: a GPU is requested and torch is missing.
     """
-    if resources.device == "auto":
-        return bool(importlib.util.find_spec("torch")) and choose_device("auto", part) != "cpu"
-    return resources.device == "cuda" and torch_device(resources, part).type == "cuda"
+    lacks_torch = resources.device == "auto" and not importlib.util.find_spec("torch")
+    return not lacks_torch and choose_device(resources.device, part) != "cpu"
 
 
 def torch_device(resources: Resources, part: str = "convolutions") -> torch.device:

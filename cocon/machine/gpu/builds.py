@@ -5,7 +5,7 @@ import sys
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
-from cocon.machine.gpu.cards import Listing
+from cocon.machine.gpu.cards import Card
 
 #: the release of torch that has the :data:`BUILDS`
 TORCH = "2.13.0"
@@ -18,7 +18,7 @@ DRIVERS = {11: 450, 12: 525, 13: 580}
 BUILDS = {(13, 0): (7.5, 12.9), (12, 6): (5.0, 9.9)}
 
 
-def diagnose(card: Listing, torch: str, cuda: str | None, error: str) -> tuple[str, str]:
+def diagnose(card: Card, torch: str, cuda: str | None, error: str) -> tuple[str, str]:
     """Return why torch cannot compute on a card, and what to do about it.
 
     Args:
@@ -54,7 +54,7 @@ def _branch(driver: str) -> int:
     return int(driver.partition(".")[0])
 
 
-def _cure(card: Listing, installed: str | None) -> str:
+def _cure(card: Card, installed: str | None) -> str:
     """Say what to install: another build of torch if one runs with this driver, or else a driver."""
     if any(Path(sys.prefix, "conda-meta").glob("pytorch-[0-9]*.json")):
         return _cure_with_conda(card, installed)
@@ -73,7 +73,7 @@ def _cure(card: Listing, installed: str | None) -> str:
     return install if ready else f"{driver}, and {install}"
 
 
-def _cure_with_conda(card: Listing, installed: str | None) -> str:
+def _cure_with_conda(card: Card, installed: str | None) -> str:
     """Say what to do about conda's torch; pip must not replace it under the packages compiled against it."""
     if card.driver and _branch(card.driver) < DRIVERS[12]:
         return f"update NVIDIA's driver to {DRIVERS[12]} or newer"

@@ -4,14 +4,15 @@ The driver is asked by ``nvidia-smi``, which comes with it, and so needs no pack
 """
 
 import contextlib
-import functools
 import os
 import re
 import subprocess
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from pathlib import Path
+
+from cocon.machine.gpu.errors import gibibytes
 
 _DEVICE_FILES = Path("/dev")
 _DEVICE_NAME = re.compile(r"\d|GPU-|MIG-")
@@ -25,26 +26,41 @@ _FIELDS = ("index", "uuid", "name", "driver_version", "memory.total", "memory.fr
 
 
 @dataclass(frozen=True)
-class Listing:
-    """A card as its driver lists it now. What is not known, as of a MIG slice, is empty.
+class Card:
+    """A GPU, as torch or the driver describes it. What is not known, as of a MIG slice, is empty.
 
     Attributes:
-        uuid: its identity, which is the same in every environment.
+        index: its number in that description.
         name: its model.
-        driver: the version of the driver, for instance 580.65.06.
-        memory: all of it, in bytes.
-        free: the bytes that no program holds.
-        is_exclusive: whether only one process at a time may open it.
+        memory: in bytes.
         capability: the compute capability, for instance 8.6.
+        identity: its UUID, which is the same in every environment.
+        driver: the version of the driver, for instance 580.65.06.
+        is_exclusive: whether only one process at a time may open it.
+        used: the bytes that programs held when the driver was asked.
     """
 
-    uuid: str = ""
+    index: int = 0
     name: str = ""
-    driver: str = ""
     memory: int = 0
-    free: int = 0
-    is_exclusive: bool = False
     capability: str = ""
+    identity: str = ""
+    driver: str = ""
+    is_exclusive: bool = False
+    used: int = field(default=0, compare=False)
+
+    def __str__(self) -> str:
+        return f"{self.name} ({gibibytes(self.memory)}, compute capability {self.capability})"
+
+    @property
+    def free(self) -> int:
+        """The bytes that no program held."""
+        return self.memory - self.used
+
+    @property
+    def has_bf16(self) -> bool:
+        """Whether it has instructions for bfloat16."""
+        return float(self.capability or 0) >= 8
 
     def holders(self) -> list[str]:
         """Name the programs that hold its memory, as far as this user may see them."""
@@ -52,34 +68,29 @@ class Listing:
         return [
             f"{Path(name).name} (process {pid}, {mebibytes} MiB)"
             for uuid, pid, mebibytes, name in rows
-            if uuid == self.uuid and pid.isdigit()
+            if uuid == self.identity and pid.isdigit()
         ]
 
 
-def listings() -> dict[str, Listing]:
-    """Return the cards of this machine by their numbers, in the order of the PCI bus."""
-    rows = _ask_driver("gpu", *_FIELDS, "compute_cap") or _ask_driver(
-        "gpu", *_FIELDS
-    )  # an old driver lacks it
-    cards = {}
+def listed_cards() -> list[Card]:
+    """Return the cards that the driver lists now, in the order of the PCI bus."""
+    rows = _ask_driver("gpu", *_FIELDS, "compute_cap") or _ask_driver("gpu", *_FIELDS)  # an old one lacks it
+    cards = []
     for number, uuid, name, driver, total, free, mode, *capability in rows:
-        memory = (int(total) << 20, int(free) << 20) if total.isdigit() and free.isdigit() else (0, 0)
-        cards[number] = Listing(uuid, name, driver, *memory, mode.startswith("Exclusive"), *capability)
+        card = Card(int(number), name, 0, "".join(capability), uuid, driver, mode.startswith("Exclusive"))
+        if total.isdigit() and free.isdigit():
+            card = replace(card, memory=int(total) << 20, used=(int(total) - int(free)) << 20)
+        cards.append(card)
     return cards
 
 
-@functools.cache
-def driver_version() -> str:
-    """Return the version of the driver, or "" if none answers."""
-    return next(iter(listings().values()), Listing()).driver
-
-
-def listing_of(device: str, cards: Mapping[str, Listing]) -> Listing:
+def card_called(device: str, listed: Sequence[Card]) -> Card:
     """Return the card that CUDA means by a number or by the beginning of a UUID."""
     if not device.isdigit():
-        return next((card for card in cards.values() if card.uuid.startswith(device)), Listing())
-    has_other_order = device_order() != device_order({}) and len({card.name for card in cards.values()}) > 1
-    return Listing() if has_other_order else cards.get(device, Listing())
+        return next((card for card in listed if card.identity.startswith(device)), Card())
+    if device_order() != device_order({}) and len({card.name for card in listed}) > 1:
+        return Card()  # CUDA has sorted them by speed
+    return next((card for card in listed if card.index == int(device)), Card())
 
 
 def _ask_driver(subject: str, *fields: str) -> list[list[str]]:
@@ -126,7 +137,7 @@ def hidden() -> bool:
 
 def within_reach() -> bool:
     """Return whether a variable, a device file or a driver suggests that this process has a GPU."""
-    return not hidden() and bool(visible_devices() or _WSL.exists() or _ROCM.exists() or listings())
+    return not hidden() and bool(visible_devices() or _WSL.exists() or _ROCM.exists() or listed_cards())
 
 
 def plugged_in() -> bool:

@@ -23,8 +23,8 @@ from cocon import system
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock, fingerprint, read_json, write_json
 from cocon.files.assets import cache_folder
-from cocon.machine.gpu.cards import driver_version
-from cocon.machine.gpu.errors import first_line, gibibytes, is_taken
+from cocon.machine.gpu.cards import Card
+from cocon.machine.gpu.errors import first_line, is_taken
 from cocon.text.messages import set_up
 from cocon.text.terminal import say
 from cocon.versions import __version__
@@ -36,57 +36,17 @@ _PATIENCE = 600  # seconds; Triton compiles its kernels meanwhile
 Trial = Callable[[Any], Sequence[Any]]
 """Computes a small example on a device of torch; its results are arrays or tensors of the host."""
 
-
-@dataclass(frozen=True)
-class Part:
-    """A part of the program that uses a GPU.
-
-    Attributes:
-        title: its name in messages.
-        program: the module that calls :func:`serve` with its trial.
-    """
-
-    title: str
-    program: str = "view_extractors.gpu_trials"
-
-
+#: the parts of the program that use a GPU, with their names in messages
 PARTS = {
-    "flow": Part("TV-L1 flow"),
-    "persons": Part("MoveNet with selfie segmentation"),
-    "convolutions": Part("inference in half precision"),
-    "published": Part("a pretrained model"),
-    "training": Part("a training step", "cocon.training.trial"),
+    "flow": "TV-L1 flow",
+    "persons": "MoveNet with selfie segmentation",
+    "convolutions": "inference in half precision",
+    "published": "a pretrained model",
+    "training": "a training step",
 }
 #: The largest error relative to the CPU's result. bfloat16 rounds a product by 0.4 %; a faulty kernel
 #: gives zeros, noise or NaN, which is 1 or more.
 TOLERANCE = 0.1
-
-
-@dataclass(frozen=True)
-class Card:
-    """A GPU that torch sees.
-
-    Attributes:
-        index: its device index in torch.
-        name: its model.
-        memory: in bytes.
-        capability: the compute capability, for instance 8.6.
-        identity: its UUID, or else what this machine calls it.
-    """
-
-    index: int
-    name: str
-    memory: int
-    capability: str
-    identity: str = ""
-
-    def __str__(self) -> str:
-        return f"{self.name} ({gibibytes(self.memory)}, compute capability {self.capability})"
-
-    @property
-    def has_bf16(self) -> bool:
-        """Whether it has instructions for bfloat16."""
-        return float(self.capability) >= 8
 
 
 @dataclass(frozen=True)
@@ -114,11 +74,8 @@ class Verdict:
         """A fault, its consequence and its cure; empty if there is none."""
         if self.fault:
             return f"{self.subject} fails its check: {self.fault}; it runs on another GPU or the CPU. {_CURE}"
-        if self.half_fault:
-            return (
-                f"{self.subject} fails in half precision: {self.half_fault}; it computes in float32. {_CURE}"
-            )
-        return ""
+        consequence = f"it computes in float32. {_CURE}"
+        return self.half_fault and f"{self.subject} fails in half precision: {self.half_fault}; {consequence}"
 
     def require(self) -> None:
         """Raise a ConfigError if the part has failed."""
@@ -148,7 +105,7 @@ def verdict_of(
     """
     if again != "always" and not is_on():
         return Verdict(skipped="COCON_GPU_CHECK is 0")
-    versions = [driver_version(), sys.prefix, __version__, version_of("torch"), version_of("triton")]
+    versions = [card.driver, sys.prefix, __version__, version_of("torch"), version_of("triton")]
     path = cache_folder() / "gpu" / f"{part}-{fingerprint([card.identity, str(card), *versions])[:16]}.json"
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError, CoConError):  # a cache that cannot be written costs only time
@@ -157,7 +114,7 @@ def verdict_of(
             kept = Verdict(**read_json(path))
             if again == "never" or (again == "if slower" and not kept.slower):
                 return kept
-        verdict = replace(_try(part, card.index), subject=f"{PARTS[part].title} on the GPU {card}")
+        verdict = replace(try_part(part, f"cuda:{card.index}"), subject=f"{PARTS[part]} on the GPU {card}")
         with contextlib.suppress(OSError, CoConError):
             if verdict.fault:
                 path.unlink(missing_ok=True)
@@ -166,9 +123,11 @@ def verdict_of(
     return verdict
 
 
-def _try(part: str, index: int) -> Verdict:
+def try_part(part: str, device: str) -> Verdict:
+    """Return the verdict that :func:`serve` gives in a new process."""
+    program = "cocon.training.trial" if part == "training" else "view_extractors.gpu_trials"
     try:
-        return Verdict(**answer_of(PARTS[part].program, [part, f"cuda:{index}"], _PATIENCE))
+        return Verdict(**answer_of(program, [part, device], _PATIENCE))
     except (subprocess.SubprocessError, ValueError) as error:
         # A segmentation fault or an abort is the driver's doing; a signal from outside or an import is not.
         crashed = -getattr(error, "returncode", 0) in system.CRASH_SIGNALS

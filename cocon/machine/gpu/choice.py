@@ -15,13 +15,13 @@ import sys
 import warnings
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from cocon import system
 from cocon.errors import ConfigError
 from cocon.machine.gpu import builds, cards, check
-from cocon.machine.gpu.check import Card
+from cocon.machine.gpu.cards import Card
 from cocon.machine.gpu.errors import first_line, sharing_jobs
 from cocon.machine.host import processor
 from cocon.text.terminal import say
@@ -91,15 +91,15 @@ def choose_device(name: str, part: str, rank: int | None = None) -> str:
     """
     if name == "cpu":
         return "cpu"
-    survey = (
-        ask_torch() if name == "cuda" or "torch" in sys.modules or cards.within_reach() else _without_driver()
-    )
+    is_worth_asking = name == "cuda" or "torch" in sys.modules or cards.within_reach()
+    survey = ask_torch() if is_worth_asking else _without_driver()
     if name == "cuda":
         survey.require()
     warn_once(survey.warning)
     if not survey.cards:
         return "cpu"
-    candidates = list(free_bytes(survey.cards)) if rank is None else [survey.cards[rank % len(survey.cards)]]
+    emptiest_first = sorted(survey.cards, key=lambda card: -card.free)
+    candidates = emptiest_first if rank is None else [survey.cards[rank % len(survey.cards)]]
     for card in candidates:
         verdict = check.verdict_of(part, card, "never")
         if name == "cuda" and card is candidates[-1]:
@@ -112,22 +112,12 @@ def choose_device(name: str, part: str, rank: int | None = None) -> str:
     return "cpu"
 
 
-@functools.cache  # or a process would avoid the card that it has begun to fill
-def free_bytes(candidates: tuple[Card, ...]) -> dict[Card, int]:
-    """Return the free memory of cards, the emptiest first; all of it where the driver does not tell."""
-    listed = cards.listings() if candidates else {}
-    listings = {card: cards.listing_of(card.identity.partition("@")[0], listed) for card in candidates}
-    free = {card: listing.free if listing.memory else card.memory for card, listing in listings.items()}
-    return dict(sorted(free.items(), key=lambda entry: -entry[1]))
-
-
 def free_memory(device: object) -> int:
     """Return the bytes that this process may still allocate on its GPU, within its share of the card."""
     cuda = sys.modules["torch"].cuda
     free, total = cuda.mem_get_info(device)
-    return int(
-        min(free + cuda.memory_reserved(device), total // sharing_jobs()) - cuda.memory_allocated(device)
-    )
+    within_reach = min(free + cuda.memory_reserved(device), total // sharing_jobs())
+    return int(within_reach - cuda.memory_allocated(device))
 
 
 def describe_machine(part: str = "") -> dict[str, Any]:
@@ -157,7 +147,7 @@ def describe_machine(part: str = "") -> dict[str, Any]:
             f"{verdict.subject} could not be checked: {verdict.skipped}",
             "`nvidia-smi` lists other programs that use the GPU, and COCON_GPU_CHECK=0 skips the check",
         )
-    return machine | {"gpu": str(card), "driver": cards.driver_version(), "cuda": torch.version.cuda}
+    return machine | {"gpu": str(card), "driver": card.driver, "cuda": torch.version.cuda}
 
 
 @functools.cache
@@ -167,12 +157,12 @@ def warn_once(text: str) -> None:
         log.warning("%s", text)
 
 
-@functools.cache
+@functools.cache  # or a process would avoid the card that it has begun to fill
 def ask_torch() -> Survey:
     """Return the GPUs that torch sees in this process and has kernels for."""
     import torch
 
-    def explained(card: cards.Listing, error: str) -> tuple[str, str]:
+    def explained(card: Card, error: str) -> tuple[str, str]:
         reason, cure = builds.diagnose(card, torch.__version__, torch.version.cuda, error)
         return f"the GPU {card.name}".rstrip() + f" cannot be used: {reason}", cure
 
@@ -180,25 +170,29 @@ def ask_torch() -> Survey:
         warnings.simplefilter("always")
         try:
             count = torch.cuda.device_count() if torch.cuda.is_available() else 0
-            seen = [_card(index, torch.cuda.get_device_properties(index)) for index in range(count)]
+            listed = cards.listed_cards() if count else []
+            seen = [_card(index, torch.cuda.get_device_properties(index), listed) for index in range(count)]
             error = first_line(caught[0].message) if caught else "torch finds no GPU"
         except RuntimeError as failure:
             seen = []
             error = first_line(failure)
     if not seen and (cards.within_reach() or cards.plugged_in()):
-        return Survey((), *explained(cards.listing_of(_device_of(0), cards.listings()), error))
+        return Survey((), *explained(cards.card_called(_device_of(0), cards.listed_cards()), error))
     working = tuple(card for card in seen if _has_kernels(card, torch.cuda.get_arch_list()))
     for card in set(seen).difference(working):
-        listing = cards.Listing(name=card.name, driver=cards.driver_version(), capability=card.capability)
-        return Survey(working, *explained(listing, "no kernel image"))
+        return Survey(working, *explained(card, "no kernel image"))
     return Survey(working)
 
 
-def _card(index: int, properties: Any) -> Card:
-    uuid = getattr(properties, "uuid", None)
-    identity = f"GPU-{uuid}" if uuid else f"{_device_of(index)}@{platform.node()}"
-    return Card(
-        index, properties.name, properties.total_memory, f"{properties.major}.{properties.minor}", identity
+def _card(index: int, properties: Any, listed: Sequence[Card]) -> Card:
+    """Complete what torch knows of a card with what the driver lists."""
+    name = f"GPU-{properties.uuid}" if hasattr(properties, "uuid") else _device_of(index)
+    card = cards.card_called(name, listed)
+    if not card.identity:  # as a MIG slice
+        card = Card(identity=f"{name}@{platform.node()}", driver=listed[0].driver if listed else "")
+    capability = f"{properties.major}.{properties.minor}"
+    return replace(
+        card, index=index, name=properties.name, memory=properties.total_memory, capability=capability
     )
 
 

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from cocon.errors import CoConError
 from cocon.files.locks import Lock, hold, shared
-from cocon.machine.gpu.cards import Listing, device_order, listing_of, listings, visible_devices
+from cocon.machine.gpu.cards import Card, card_called, device_order, listed_cards, visible_devices
 from cocon.machine.gpu.errors import JOBS_PER_GPU, gibibytes
 
 log = logging.getLogger(__name__)
@@ -76,14 +76,13 @@ def _acquire(nodes: Sequence[str], wanted: int, count: int, jobs_per_gpu: int, m
     """Take ``count`` cards on each of ``wanted`` of the nodes, all at once; "" is this node."""
     # A SLURM job has its cards to itself, and numbers them in its own way.
     job = os.environ.get("SLURM_JOB_ID")
-    folder = shared(
-        Path(os.environ.get("COCON_GPU_LOCKS", "/tmp"), f"cocon-gpus-{job}" if job else "cocon-gpus")
-    )
+    name = f"cocon-gpus-{job}" if job else "cocon-gpus"
+    folder = shared(Path(os.environ.get("COCON_GPU_LOCKS", "/tmp"), name))
     kept: list[Lock] = []
     said = None
     while True:
-        listed = {} if job else listings()
-        cards = {device: listing_of(device, listed) for device in visible_devices()}
+        listed = [] if job else listed_cards()
+        cards = {device: card_called(device, listed) for device in visible_devices()}
         full = [device for device, card in cards.items() if not _has_room(card, memory)]
         with_room = {device: card for device, card in cards.items() if device not in full}
         # Only one process chooses at a time: otherwise two jobs of two cards each could take one each.
@@ -105,26 +104,22 @@ def _acquire(nodes: Sequence[str], wanted: int, count: int, jobs_per_gpu: int, m
         time.sleep(_PATIENCE)
 
 
-def _has_room(card: Listing, memory: int) -> bool:
-    return card.free >= min(memory, _MOST_AWAITED * card.memory) and not (
-        card.is_exclusive and card.holders()
-    )
+def _has_room(card: Card, memory: int) -> bool:
+    is_taken = card.is_exclusive and card.holders()
+    return not is_taken and card.free >= min(memory, _MOST_AWAITED * card.memory)
 
 
-def _shortage(device: str, card: Listing, memory: int) -> str:
-    need = (
-        "takes one process at a time"
-        if card.is_exclusive
-        else f"has {gibibytes(card.free)} free, of {gibibytes(memory)} needed"
-    )
+def _shortage(device: str, card: Card, memory: int) -> str:
+    lack = f"has {gibibytes(card.free)} free, of {gibibytes(memory)} needed"
+    need = "takes one process at a time" if card.is_exclusive else lack
     return f"GPU {device} {need}, and is held by {', '.join(card.holders()) or 'other programs'}"
 
 
-def _offers(node: str, cards: Mapping[str, Listing], jobs_per_gpu: int, folder: Path) -> list[_Offer]:
+def _offers(node: str, cards: Mapping[str, Card], jobs_per_gpu: int, folder: Path) -> list[_Offer]:
     """Lock all free quarters of these cards. Those with the most quarters, and then memory, come first."""
     offers = []
     for device, card in sorted(cards.items(), key=lambda entry: -entry[1].free):
-        name = re.sub(r"\W", "_", card.uuid or device) + (f"@{node}" if node else "")
+        name = re.sub(r"\W", "_", card.identity or device) + (f"@{node}" if node else "")
         free = [lock for quarter in range(_QUARTERS) for lock in _lock(folder / f"{name}.{quarter}")]
         offers.append(_Offer(node, device, free, _QUARTERS // (1 if card.is_exclusive else jobs_per_gpu)))
     return sorted(offers, key=lambda offer: -len(offer.free))

@@ -21,7 +21,7 @@ from cocon.files.locks import file_lock
 from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.kept import KeptResults
 from cocon.inference.archive.part_files import write_part
-from cocon.machine.gpu.check import Card
+from cocon.machine.gpu.cards import Card
 from cocon.machine.gpu.choice import Survey
 from tests import warm
 from tests.inference.project import cocon, write_video

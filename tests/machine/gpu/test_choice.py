@@ -18,8 +18,8 @@ from cocon.config.schema import Pretraining
 from cocon.errors import ConfigError
 from cocon.machine.gpu import builds, cards, check, choice
 from cocon.machine.gpu.builds import diagnose
-from cocon.machine.gpu.cards import Listing
-from cocon.machine.gpu.check import Card, Precision, Verdict, compare, verdict_of
+from cocon.machine.gpu.cards import Card
+from cocon.machine.gpu.check import Precision, Verdict, compare, verdict_of
 from cocon.machine.gpu.choice import Survey, ask_torch, choose_device, find_gpus
 from cocon.training.switches import Switches
 from tests.machine.gpu import driver
@@ -30,14 +30,7 @@ CARD = Card(0, "RTX", 8 << 30, "8.6")
 
 def forget() -> None:
     """As a new process."""
-    for cached in (
-        ask_torch,
-        find_gpus,
-        choice.free_bytes,
-        choice.warn_once,
-        verdict_of,
-        cards.driver_version,
-    ):
+    for cached in (ask_torch, find_gpus, choice.warn_once, verdict_of):
         cached.cache_clear()
     Precision.half = True
 
@@ -103,7 +96,7 @@ def test_reason_and_cure(
     version: str, capability: tuple[int, ...], cuda: str | None, error: str, reason: str, cure: str
 ) -> None:
     found = diagnose(
-        Listing(name="card", driver=version, capability=".".join(map(str, capability))), "2.13.0", cuda, error
+        Card(name="card", driver=version, capability=".".join(map(str, capability))), "2.13.0", cuda, error
     )
     assert re.search(reason, found[0])
     assert re.fullmatch(cure, found[1])
@@ -114,11 +107,11 @@ def test_the_cure_for_condas_torch_is_never_pip(tmp_path: Path, monkeypatch: pyt
     (prefix / "conda-meta").mkdir(parents=True)
     (prefix / "conda-meta/pytorch-2.10.0-cpu.json").touch()
     monkeypatch.setattr(sys, "prefix", str(prefix))
-    card = Listing(name="RTX", driver="570.1", capability="8.9")
+    card = Card(name="RTX", driver="570.1", capability="8.9")
     assert f"conda install --prefix {prefix}" in diagnose(card, "2.10.0", None, "")[1]
     prefix.with_suffix(".yaml").touch()
     assert diagnose(card, "2.10.0", "13.0", "")[1].startswith(f"delete {prefix}, and run")
-    assert diagnose(Listing(driver="470.2"), "2.10.0", "12.9", "")[1].endswith("driver to 525 or newer")
+    assert diagnose(Card(driver="470.2"), "2.10.0", "12.9", "")[1].endswith("driver to 525 or newer")
 
 
 def test_in_a_trial_a_check_that_could_not_run_has_not_passed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -132,7 +125,7 @@ def test_in_a_trial_a_check_that_could_not_run_has_not_passed(monkeypatch: pytes
 
 def test_the_cure_keeps_torchvision_and_its_torch_together(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(builds, "version", {"torch": "2.14.1+cu130", "torchvision": "0.29.1"}.get)
-    _, cure = diagnose(Listing(driver="580.65", capability="7.0"), "2.14.1", "13.0", NO_KERNEL)
+    _, cure = diagnose(Card(driver="580.65", capability="7.0"), "2.14.1", "13.0", NO_KERNEL)
     assert " -m pip install torch==2.14.1+cu126 torchvision==0.29.1+cu126 --index-url " in cure
 
 
@@ -209,7 +202,7 @@ def test_a_machine_without_a_sign_of_a_gpu_does_not_import_torch(
     assert asked.call_count == 1
 
 
-def test_a_pass_lasts_as_long_as_card_and_driver(machine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_pass_lasts_as_long_as_card_and_driver(monkeypatch: pytest.MonkeyPatch) -> None:
     asked = answering(monkeypatch, apart=0.0)
     calls = []
     uses = [
@@ -220,9 +213,8 @@ def test_a_pass_lasts_as_long_as_card_and_driver(machine: Path, monkeypatch: pyt
         (590, "a", "always"),
     ]
     for version, identity, again in uses:
-        driver.install(machine, [driver.card(0, driver=f"{version}.1")])
         forget()
-        verdict_of("flow", replace(CARD, identity=identity), again)
+        verdict_of("flow", replace(CARD, identity=identity, driver=f"{version}.1"), again)
         calls.append(asked.call_count)
     assert calls == [1, 1, 2, 3, 4]
 
@@ -302,10 +294,10 @@ def test_results_are_compared_with_the_cpus(on_gpu: object, expected: Verdict) -
 def test_a_crash_is_a_fault_and_a_missing_package_is_none(
     machine: Path, monkeypatch: pytest.MonkeyPatch, program: str, fault: str, skipped: str
 ) -> None:
-    (machine / "faulty.py").write_text(program)
+    (machine / "view_extractors").mkdir()
+    (machine / "view_extractors/__init__.py").write_text(program)
     monkeypatch.chdir(machine)  # for a core dump
     monkeypatch.setenv("PYTHONPATH", str(machine))
-    monkeypatch.setitem(check.PARTS, "flow", check.Part("flow", "faulty"))
     verdict = verdict_of("flow", CARD)
     assert (fault in verdict.fault, skipped in verdict.skipped) == (True, True)
     assert bool(verdict.fault) == bool(fault)

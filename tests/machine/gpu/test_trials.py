@@ -4,7 +4,7 @@ import pytest
 import torch
 
 from cocon.files import assets
-from cocon.machine.gpu.check import PARTS, answer_of, compare
+from cocon.machine.gpu.check import PARTS, compare, try_part
 from cocon.training.trial import training
 from view_extractors.gpu_trials import TRIALS
 
@@ -17,14 +17,15 @@ def test_on_the_cpu(part: str) -> None:
 
 
 def test_in_a_process_of_its_own() -> None:
-    assert answer_of(PARTS["convolutions"].program, ["convolutions", "cpu"], 600)["apart"] == 0
+    assert try_part("convolutions", "cpu").apart == 0
 
 
 @pytest.mark.gpu
 @pytest.mark.skipif(not torch.cuda.is_available(), reason="there is no GPU")
 @pytest.mark.parametrize("part", PARTS)
 def test_on_a_gpu(part: str) -> None:
-    verdict = answer_of(PARTS[part].program, [part, "cuda:0"], 600)
-    assert verdict["fault"] == ""
+    verdict = try_part(part, "cuda:0")
+    assert (verdict.fault, verdict.half_fault) == ("", "")
+    assert verdict.apart is not None or part == "persons", verdict.skipped
     if torch.version.cuda:  # the simulated GPU runs no fused kernels
-        assert verdict["slower"] == []
+        assert verdict.slower == []

@@ -2,29 +2,25 @@
 
 import logging
 import os
-import subprocess
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from functools import partial
 
-from cocon.config.load import dump_settings
-from cocon.config.schema import Config, Recipe
+from cocon.config.schema import Config
 from cocon.datasets.manifest import TRAIN
 from cocon.errors import ConfigError
 from cocon.machine.gpu import check
-from cocon.machine.gpu.cards import device_order, visible_devices
-from cocon.machine.gpu.check import Card
-from cocon.machine.gpu.choice import Survey, free_bytes
+from cocon.machine.gpu.cards import Card, device_order, visible_devices
+from cocon.machine.gpu.choice import Survey
+from cocon.planning.memory import footprint
 from cocon.registry.backends import backend_named
 from cocon.registry.rules import rule_named
 from cocon.registry.views import view_named
 from cocon.training.memory import Footprint, Need, check_fit, largest_need
 from cocon.workflow.project import Project
 from cocon.workflow.stages.extraction import backend_of
-
-_TIMEOUT_SECONDS = 300
 
 
 @dataclass(frozen=True)
@@ -76,11 +72,9 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
     parts = dict.fromkeys((job.part(config) for job in work), required)
     parts |= {job.part(config): True for job in work if job.insists(project)}
     os.environ.update(device_order())  # as in the survey
-    idle = [card for card, free in free_bytes(found.cards).items() if 2 * free >= card.memory]
+    idle = [card for card in found.cards if card.free >= card.used]
     if found.cards and work and not idle:
-        log.warning(
-            "other programs hold most of the GPU memory; a job waits for room, and its log names them"
-        )
+        log.warning("other programs fill most of the GPU; a job waits for room, and its log names them")
     faulty = {part: _faulty_cards(part, idle, log, required=insists) for part, insists in parts.items()}
     sound = tuple(card for card in found.cards if not any(card in cards for cards in faulty.values()))
     found = replace(found, cards=sound or found.cards)
@@ -89,11 +83,7 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
         card = min(found.cards, key=lambda card: card.memory)  # a job may get any
         for dataset in dict.fromkeys(job.wildcards.get("dataset", "") for job in work):
             dataset_work = [job for job in work if job.wildcards.get("dataset") == dataset]
-            try:
-                need = _need(project, dataset, dataset_work, card)
-            except subprocess.SubprocessError as error:  # no reason to stop a run
-                log.warning(f"whether the training fits the GPU is not known: {check.last_words(error)}")
-                continue
+            need = _need(project, dataset, dataset_work, card)
             if need and (warning := _check_fit(need, card, found, config.datasets[dataset].recipe)):
                 log.warning(warning)
 
@@ -104,9 +94,8 @@ def _faulty_cards(part: str, cards: Sequence[Card], log: logging.Logger, *, requ
         verdicts = list(pool.map(partial(check.verdict_of, part), cards))
     if required and verdicts and all(verdict.fault for verdict in verdicts):
         verdicts[0].require()
-    for line in dict.fromkeys(
-        line for verdict in verdicts for line in (verdict.warning, *verdict.slower) if line
-    ):
+    lines = [line for verdict in verdicts for line in (verdict.warning, *verdict.slower) if line]
+    for line in dict.fromkeys(lines):
         log.warning(line)
     return [card for card, verdict in zip(cards, verdicts, strict=True) if verdict.fault]
 
@@ -135,18 +124,12 @@ def _need(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) -
         return None
     recipe = project.config.recipe_of(dataset)
     trainings: dict[str, dict[str, Footprint]] = defaultdict(dict)
-    for view, footprint in _footprints(recipe, project.config.views_of(dataset)).items():
+    for view in project.config.views_of(dataset):
         for job in jobs:
             if job.wildcards.get("view", view) == view:
                 section = job.wildcards.get("protocol") or rule_named(job.rule).trains
-                trainings[section][view] = footprint
+                trainings[section][view] = footprint(recipe, view)
     videos = [video for video in project.lists.videos(dataset) if video.label]
     splits = {job.wildcards.get("split", "") for job in jobs}
     labelled = max(sum(video.splits.get(split) == TRAIN for video in videos) for split in splits)
     return largest_need(recipe, project.config.jobs, trainings, bf16=card.has_bf16, labelled=labelled)
-
-
-def _footprints(recipe: Recipe, views: Sequence[str]) -> dict[str, Footprint]:
-    arguments = [dump_settings(recipe.clip), dump_settings(recipe.network), *views]
-    counted = check.answer_of("cocon.training.memory", arguments, _TIMEOUT_SECONDS)
-    return {view: Footprint(**footprint) for view, footprint in counted.items()}

@@ -8,11 +8,12 @@ import pytest
 
 from cocon.errors import ConfigError
 from cocon.machine.gpu import check
-from cocon.machine.gpu.cards import visible_devices
-from cocon.machine.gpu.check import Card, Verdict
+from cocon.machine.gpu.cards import Card, visible_devices
+from cocon.machine.gpu.check import Verdict
 from cocon.machine.gpu.choice import Survey
-from cocon.workflow.checks import gpu_start
-from cocon.workflow.checks.gpu_start import GpuWork, prepare_gpus
+from cocon.planning import gpu_start
+from cocon.planning.gpu_start import GpuWork, prepare_gpus
+from cocon.training.memory import Footprint
 from tests.workflow.conftest import config_with
 
 FLOW = GpuWork("extract", {"dataset": "mine", "view": "flow"})
@@ -37,8 +38,7 @@ def verdicts(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) 
     """A clip of stage 2 takes 0.25 GiB in bf16, 0.5 GiB in float32."""
     caplog.set_level(logging.INFO, "test")
     monkeypatch.setattr(os, "environ", {})
-    footprint = {"weights": 0, "per_clip": 2**27, "per_clip_in_half": 2**26}
-    monkeypatch.setattr(check, "answer_of", lambda _, words, __: dict.fromkeys(words[2:], footprint))
+    monkeypatch.setattr(gpu_start, "footprint", lambda *_: Footprint(0, 2**27, 2**26))
     monkeypatch.setattr(check, "verdict_of", asked := Mock(return_value=Verdict(apart=0.0)))
     return asked
 
@@ -74,11 +74,8 @@ def test_a_failed_check_is_said_before_the_first_job(
         start(card_of(8), STAGE2, insists=True)
 
 
-def test_cards_that_others_fill_are_not_opened(
-    caplog: pytest.LogCaptureFixture, verdicts: Mock, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(gpu_start, "free_bytes", lambda cards: dict.fromkeys(cards, 1 << 20))
-    start(card_of(80), FLOW, STAGE2)
+def test_cards_that_others_fill_are_not_opened(caplog: pytest.LogCaptureFixture, verdicts: Mock) -> None:
+    start(Survey((Card(0, "A100", 80 << 30, "8.0", used=79 << 30),)), FLOW, STAGE2)
     assert ["a job waits for room" in message for message in caplog.messages] == [False, True]
     verdicts.assert_not_called()
 
@@ -115,10 +112,3 @@ def test_beside_a_small_card_the_hint_names_the_large_ones(
     assert error.value.hint.startswith("to use only the larger GPUs, put `CUDA_VISIBLE_DEVICES=5` before")
     start(cards_of(24, 8.5, 24), STAGE2)
     assert "put `CUDA_VISIBLE_DEVICES=3,6` before the command" in caplog.text
-
-
-@pytest.mark.thorough
-def test_memory_is_counted_in_another_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.undo()
-    (footprint,) = gpu_start._footprints(config_with().recipe_of("mine"), ["mask"]).values()
-    assert footprint.per_clip > footprint.per_clip_in_half > 0
