@@ -71,7 +71,7 @@ IN_CONDA = PYTHONPATH="$(ENVS)/pytest" .venv-conda/$(1)/bin/python -m pytest -p 
 test-conda: .venv/dev conda-environments .venv-conda/ready
 	@failed=0; set -x; \
 	$(call IN_CONDA,backends) -m conda --confcutdir tests/view_extractors \
-		tests/view_extractors/networks/test_detectron2.py || failed=1; \
+		tests/view_extractors/networks/test_detectron2.py tests/view_extractors/networks/test_folding.py || failed=1; \
 	$(call IN_CONDA,cocon) tests/data/test_loader.py tests/video/test_decoder.py \
 		tests/text/test_messages.py::test_worker_processes_show_as_much || failed=1; \
 	$(BIN)/python -m pytest -m conda tests/conda || failed=1; \

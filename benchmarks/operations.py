@@ -58,10 +58,12 @@ def count_masks(short_side: int) -> dict[str, float]:
 def main() -> None:
     counts = count_masks(480)
     counts["mask_at_192_px"] = count_masks(192)["mask"]
-    pose = network_of("pose", {"backend": "mmpose", "mmpose": {"detection_score": 0, "persons": 1}})
-    for network in (pose._network, pose._detector._network):
-        network.module.requires_grad_(False)
-    counts["pose"] = gigaflops(pose.infer, [FRAME])
+    for padding in ("square", "rectangle"):
+        options = {"detection_score": 0, "persons": 1, "padding": padding}
+        pose = network_of("pose", {"backend": "mmpose", "mmpose": options})
+        for network in (pose._network, pose._detector._network):
+            network.module.requires_grad_(False)
+        counts[f"pose_in_{padding}"] = gigaflops(pose.infer, [FRAME])
     print(json.dumps({"gflop_per_frame": counts, "ratio": counts["detectron2_itself"] / counts["mask"]}))
 
 

@@ -29,7 +29,7 @@ _FAST_TVL1 = 0.425
 _ASPECT = 4 / 3
 _SHORT_SIDE = 240
 #: The operations for such a frame with one person, as ``benchmarks.operations`` counts them.
-_MMPOSE_FLOPS = {"square": 82e9, "rectangle": 63e9}
+_MMPOSE_FLOPS = {"square": 82e9, "rectangle": 62e9}
 _DETECTRON2_HEAD_FLOPS = 30e9
 _DETECTRON2_FLOPS_PER_PIXEL = 515e3
 _BYTES_PER_PIXEL = {"rgb": 0.25, "flow": 0.15, "mask": 0.2}

@@ -53,6 +53,8 @@
 0.19.0
     The five kinds of project of 0.12.0, and ``cocon run tagged/ --table tags.csv`` with several labels. Each
     has one ledger of its files.
+0.20.0
+    The same six projects, with their stored defaults and models of format 12.
 
 The landmarks of a classifier of recordings would be most of an archive. So their number was lowered in the
 code of 0.7.0, 0.8.0 and 0.12.0 before it made these projects, as were the steps of the temporal network's
@@ -73,6 +75,7 @@ import pytest
 RELEASES = (
     *("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"),
     *("0.10.0", "0.12.0", "0.13.0", "0.14.0", "0.15.0", "0.16.0", "0.17.0", "0.18.0", "0.19.0"),
+    "0.20.0",
 )
 #: the arguments that name the paired clips of 0.12.0
 PAIRED = "paired/ --view side=side/ --view imu=imu/"

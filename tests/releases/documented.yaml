@@ -1,4 +1,4 @@
-# Every key of the reference of 0.19.0. Written by freeze.py, and never edited.
+# Every key of the reference of 0.20.0. Written by freeze.py, and never edited.
 include: []
 plugins: []
 results: results
@@ -8,7 +8,6 @@ device: auto
 views: [rgb, flow, mask, pose]
 interpreters: {}
 container: ''
-release: ''
 jobs:
   render: {runtime_minutes: 240, threads: 2, memory_mb: 4000}
   extract: {runtime_minutes: 240, threads: null, memory_mb: null, max_failed_fraction: 0.05, check_backends: true,
@@ -24,29 +23,29 @@ jobs:
     loggers: [], tf32: true, fused_optimiser: true, pin_memory: true, runtime_minutes: 2880,
     threads: null, memory_mb: null}
 datasets:
-  demo: {recipe: r18_128, shards: 1, splits: ['1'], finetune_splits: [], views: [], model_views: [],
+  demo: {recipe: my_recipe, shards: 1, splits: ['1'], finetune_splits: [], views: [], model_views: [],
     published_models: [], published_teachers: false, observed: {}, precomputed: {}, based_on: '',
-    shards_of: '', pretrain_on: '', encoders: null, start_from: null, evaluate_on: test, pretrain_split: '1',
-    track_videos: true, card_accuracies: false, kind: demo, root: data/demo, train_subjects: 8,
-    test_subjects: 4, validation_subjects: 0, takes: 2, frames: 48, size: 160, seed: 0, truth_flow_every: 6,
-    compare_backends: false}
-  ucf101: {recipe: r18_128, shards: 1, splits: ['1'], finetune_splits: [], views: [], model_views: [],
+    shards_of: '', pretrain_on: '', encoders: null, checkpoints: {}, start_from: null, evaluate_on: test,
+    pretrain_split: '1', track_videos: true, card_accuracies: false, kind: demo, root: data/demo,
+    train_subjects: 8, test_subjects: 4, validation_subjects: 0, takes: 2, frames: 48, size: 160,
+    seed: 0, truth_flow_every: 6, compare_backends: false}
+  ucf101: {recipe: my_recipe, shards: 1, splits: ['1'], finetune_splits: [], views: [], model_views: [],
     published_models: [], published_teachers: false, observed: {}, precomputed: {}, based_on: '',
-    shards_of: '', pretrain_on: '', encoders: null, start_from: null, evaluate_on: test, pretrain_split: '1',
-    track_videos: true, card_accuracies: false, archives: null, from_archives: [], classes: [],
-    kind: ucf101, videos: data/ucf101/videos, lists: data/ucf101/lists}
-  hmdb51: {recipe: r18_128, shards: 1, splits: ['1'], finetune_splits: [], views: [], model_views: [],
+    shards_of: '', pretrain_on: '', encoders: null, checkpoints: {}, start_from: null, evaluate_on: test,
+    pretrain_split: '1', track_videos: true, card_accuracies: false, archives: null, from_archives: [],
+    classes: [], kind: ucf101, videos: data/ucf101/videos, lists: data/ucf101/lists}
+  hmdb51: {recipe: my_recipe, shards: 1, splits: ['1'], finetune_splits: [], views: [], model_views: [],
     published_models: [], published_teachers: false, observed: {}, precomputed: {}, based_on: '',
-    shards_of: '', pretrain_on: '', encoders: null, start_from: null, evaluate_on: test, pretrain_split: '1',
-    track_videos: true, card_accuracies: false, archives: null, from_archives: [], classes: [],
-    kind: hmdb51, videos: data/hmdb51/videos, lists: data/hmdb51/lists}
-  kinetics400: {recipe: r18_128, shards: 1, splits: ['1'], finetune_splits: [], views: [], model_views: [],
+    shards_of: '', pretrain_on: '', encoders: null, checkpoints: {}, start_from: null, evaluate_on: test,
+    pretrain_split: '1', track_videos: true, card_accuracies: false, archives: null, from_archives: [],
+    classes: [], kind: hmdb51, videos: data/hmdb51/videos, lists: data/hmdb51/lists}
+  kinetics400: {recipe: my_recipe, shards: 1, splits: ['1'], finetune_splits: [], views: [], model_views: [],
     published_models: [], published_teachers: false, observed: {}, precomputed: {}, based_on: '',
-    shards_of: '', pretrain_on: '', encoders: null, start_from: null, evaluate_on: test, pretrain_split: '1',
-    track_videos: true, card_accuracies: false, archives: null, from_archives: [], classes: [],
-    kind: kinetics400, videos: data/kinetics400/videos, lists: data/kinetics400/lists}
+    shards_of: '', pretrain_on: '', encoders: null, checkpoints: {}, start_from: null, evaluate_on: test,
+    pretrain_split: '1', track_videos: true, card_accuracies: false, archives: null, from_archives: [],
+    classes: [], kind: kinetics400, videos: data/kinetics400/videos, lists: data/kinetics400/lists}
   folder:
-    recipe: r18_128
+    recipe: my_recipe
     shards: 1
     splits: []
     finetune_splits: []
@@ -60,6 +59,7 @@ datasets:
     shards_of: ''
     pretrain_on: ''
     encoders: null
+    checkpoints: {}
     start_from: null
     evaluate_on: test
     pretrain_split: each
@@ -86,8 +86,9 @@ datasets:
     motif_names: null
     max_hours: 10.0
     multi_label: false
+    literal_labels: false
 recipes:
-  r18_128:
+  my_recipe:
     extraction:
       brighten: false
       as_displayed: false
@@ -116,7 +117,7 @@ recipes:
         frame_short_side: 480}, detectron2: {score: 0.8, persons: 10, frame_short_side: 480, confidence: persons}}
       pose: {backend: movenet, short_side: 75, sigma: 1.5, smoothing: none, movenet: {frame_long_side: 256,
         score: 0.08, persons: 6, follow: false}, torchvision: {score: 0.8, persons: 10, frame_short_side: 480},
-        detectron2: {score: 0.8, persons: 10, frame_short_side: 480}, mmpose: {model: rtmpose-m,
+        detectron2: {score: 0.8, persons: 10, frame_short_side: 480}, mmpose: {model: rtmpose-m-aic-coco,
         detector: rtmdet-m, detection_score: 0.3, persons: 10, score: 0.3}, one_euro: {min_cutoff: 2.0,
         beta: 20.0, speed_cutoff: 1.0}}
       published: {frames: 2, precision: auto, halve_short: false, video: {frames: 0, size: 0, layer: 0}}
@@ -206,5 +207,6 @@ recipes:
       motion: false
       time_step: 0.2
 ablations: {example: {dataset: demo, pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
-  cocon_nce, coclr], seeds: 3, protocols: [linear, retrieval], splits: [], sweep: {}}}
+  cocon_nce, coclr], seeds: 3, protocols: [linear, retrieval], splits: [], sweep: {},
+  references: []}}
 paper: []

@@ -162,6 +162,12 @@ PROJECTS = [
     ("0.19.0", MOTIFS, ""),
     ("0.19.0", PAIRED_CLIPS, BY_CLASS),
     ("0.19.0", "tagged/ --table tags.csv", ""),
+    ("0.20.0", CLIPS, ""),
+    ("0.20.0", RECORDINGS, ""),
+    ("0.20.0", TRACKS, ""),
+    ("0.20.0", MOTIFS, ""),
+    ("0.20.0", PAIRED_CLIPS, ""),
+    ("0.20.0", "tagged/ --table tags.csv", ""),
 ]
 
 

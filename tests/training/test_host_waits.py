@@ -124,6 +124,18 @@ def test_a_step_of_pretraining_waits_for_nothing(context: RunContext, preset: st
     assert counting.fetched == 1
 
 
+def test_the_papers_step_of_four_batches_has_few_kernels_and_waits_for_nothing(
+    context: RunContext, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("cocon.training.trainer.room_for_activations", lambda *_: float("inf"))
+    stage = {"batch_size": 2, "global_batch_size": 8}
+    network = Network(width=4, features=8)
+    trainer = pretraining(context, "cocon", 2, ("rgb", "flow", "mask", "pose"), network, stage2=stage)
+    counting = counted(trainer, batches=4)
+    assert counting.waits == []
+    assert counting.operators.total() <= 7000
+
+
 def test_a_step_of_muon_waits_for_nothing(context: RunContext) -> None:
     counting = counted(pretraining(context, "cpc", 4, ("rgb",), optimiser="muon"))
     assert counting.waits == []

@@ -56,6 +56,25 @@ def test_another_run_is_refused_with_the_differences(tmp_path: Path) -> None:
     assert list(RunState(tmp_path, elsewhere).relatives()) == []
 
 
+@pytest.mark.parametrize(
+    ("content", "is_continued"),
+    [
+        ({"switches": {"amp": "off"}, "rows": [{"loss": 1.0}]}, True),
+        ({"switches": {"amp": "bf16"}, "rows": []}, False),
+        ({"switches": {"amp": "off"}, "rows": [{"bf16": 1}, {"loss": 1.0}]}, False),
+    ],
+    ids=["float32", "bfloat16", "begun in bfloat16"],
+)
+def test_amp_off_continues_only_what_was_computed_in_float32(
+    state: RunState, content: dict, is_continued: bool
+) -> None:
+    state.save(content, 1)
+    in_float32 = RunState(state.root, OURS, in_float32=True)
+    in_float32.adopt()
+    assert (in_float32.newest() is not None) == is_continued
+    assert list(in_float32.relatives()) == ([] if is_continued else [(state.folder, ["amp: bf16 -> off"])])
+
+
 def test_a_run_of_an_earlier_release_is_taken_over(tmp_path: Path) -> None:
     ours = OURS | {"version": 1, "pretraining": {"amp": "auto", "loss": {"temperature": 0.005}}}
     theirs = OURS | {"pretraining": {"amp": "off", "schedule": "plateau"}}  # spelled out, and left out

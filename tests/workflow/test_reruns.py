@@ -145,6 +145,25 @@ def test_any_sequence_ends_with_the_results_of_a_clean_run(project: Trained, see
     np.testing.assert_equal(outcome, project.outcome())
 
 
+def test_amp_off_repeats_a_training_only_if_it_was_computed_in_bf16(project: Trained) -> None:
+    in_float32 = with_keys(DOCUMENT, {"recipes.r.pretraining.amp": "off"})
+    project.configure(in_float32)
+    assert project.plan(TARGET) == {}
+    log = project.folder / STAGES["pretrain_stage2"][1]
+    written = log.stat().st_mtime_ns
+    log.write_text(log.read_text().replace("{", '{"bf16": 1, ', 1))  # as a GPU writes it
+    os.utime(log, ns=(written, written))
+    said = project.run("--dry-run", TARGET)
+    assert "amp bf16 → off" in said
+    assert jobs_in(said) == {"pretrain_stage2": 1} | AFTER_STAGE2
+    project.configure(DOCUMENT)
+    assert project.plan(TARGET) == {}
+    project.configure(in_float32)
+    project.run(TARGET)
+    assert "bf16" not in log.read_text()
+    assert project.plan(TARGET) == {}
+
+
 @pytest.mark.parametrize("signal", ["INT", "KILL"])
 def test_a_mistaken_setting_that_is_stopped_loses_nothing(project: Trained, signal: str) -> None:
     before = project.files("results/mine/pretrain")

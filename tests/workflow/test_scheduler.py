@@ -1,5 +1,7 @@
 """Which local jobs start first, and how many at once."""
 
+import os
+import re
 from collections.abc import Collection
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -7,7 +9,8 @@ from unittest.mock import Mock
 import pytest
 
 from cocon.wiring.patches import scheduler
-from tests.workflow.conftest import FEW_VIDEOS, Workflow, document_with
+from tests.machine.gpu import driver
+from tests.workflow.conftest import FEW_VIDEOS, Workflow, document_with, write_table
 
 
 def job_of(rule: str, cores: int = 1, gpus: int = 0, priority: float = 0) -> Mock:
@@ -68,3 +71,46 @@ def test_jobs_that_exceed_the_machine_run_alone_after_a_warning(two_videos: Work
     ]
     assert events[:4] == ["Job", "Finished", "Job", "Finished"]
     assert not (two_videos.folder / "results/mine/.shard_lists").exists()
+
+
+@pytest.mark.parametrize(("mode", "jobs"), [("Default", "4"), ("Exclusive_Process", "1")])
+def test_the_rules_lease_their_share(
+    workflow: Workflow, monkeypatch: pytest.MonkeyPatch, mode: str, jobs: str
+) -> None:
+    driver.install(workflow.folder, [driver.card(0, mode=mode)])
+    monkeypatch.setenv("PATH", f"{workflow.folder}:{os.environ['PATH']}")
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "0")
+    write_table(workflow.folder, ["a,x,train", "b,y,train", "c,x,test"])
+    evaluation = {"protocols": ["finetune"], "finetune": {"batch_size": 2}}
+    workflow.configure(document_with(FEW_VIDEOS | {"evaluation": evaluation}, device="cuda"))
+    commands = " ".join(workflow.shown("eval_mine", "--cores", "8").split())
+    leased = re.findall(r"--jobs-per-gpu (\d) --gpu-mb \d+ -- cocon (?:pretrain .*?--stage )?(\w+)", commands)
+    assert {(jobs, "stage1"), ("1", "stage2"), (jobs, "finetune")} <= set(leased)
+
+
+#: Each job waits for a partner, and then notes how many run.
+SHARING_JOBS = """
+from cocon.wiring.patches.scheduler import share_gpus
+
+onstart:
+    share_gpus(workflow)
+
+rule all:
+    input: expand("{number}.done", number=range(4))
+
+rule train:
+    output: "{number}.done"
+    resources: gpu=1, jobs_per_gpu=2
+    shell:
+        "touch {output}.began; "
+        "timeout 60 sh -c 'until [ $(ls *.began | wc -l) -ge 2 ]; do sleep 0.05; done'; "
+        "echo $(($(ls *.began | wc -l) - $(find . -name '*.done' | wc -l))) > {output}.count; "
+        "mv {output}.count {output}"
+"""
+
+
+def test_snakemake_starts_as_many_jobs_as_share_the_gpu(workflow: Workflow) -> None:
+    workflow.snakefile = workflow.folder / "Snakefile"
+    workflow.snakefile.write_text(SHARING_JOBS)
+    workflow.run("--cores", "8", "--resources", "gpu=1")
+    assert max(int(note.read_text()) for note in workflow.folder.glob("*.done")) == 2

@@ -8,7 +8,7 @@ from cocon.shards.codecs import decode
 from cocon.video import Instant
 from tests.view_extractors.flow.frames import prepared, results_of, stored_by
 from tests.view_extractors.networks.helpers import needs_gpu
-from view_extractors.base import Resources
+from view_extractors.base import NotFiniteError, Resources
 from view_extractors.flow import raft
 from view_extractors.flow.base import bytes_to_flow
 from view_extractors.flow.raft import Raft, bytes_per_pair, padding
@@ -109,6 +109,26 @@ def test_a_gpu_scales_the_flow_as_a_cpu_does(moving):
         stored[on_gpu, scale] = decode(extractor.store(result), 2).astype(int)
     assert np.abs(stored[False, 3.0] - stored[False, 1.0]).max() > 2
     assert np.abs(stored[True, 3.0] - stored[False, 3.0]).max() <= 1
+
+
+def test_correlations_are_computed_in_float32_beside_half_precision(moving, monkeypatch):
+    monkeypatch.setattr("view_extractors.networks.devices._GPUS", ("cpu",))
+    monkeypatch.setattr("view_extractors.networks.devices._HALF", "bfloat16")
+    extractor = seeded()
+    features = []
+    extractor._network.feature_encoder.register_forward_hook(lambda *call: features.append(call[-1].dtype))
+    extractor.flows(np.stack(moving(2, 130, 150)))
+    assert features == [torch.bfloat16]
+    assert {level.dtype for level in extractor._network.corr_block.corr_pyramid} == {torch.float32}
+
+
+@pytest.mark.filterwarnings("ignore:.*CUDA is not available")
+def test_nan_does_not_become_a_byte(moving):
+    extractor = seeded()
+    extractor._on_gpu = True
+    extractor._network = lambda first, *_: [torch.full_like(first[:, :2], torch.nan)]
+    with pytest.raises(NotFiniteError):
+        results_of(extractor, moving(3, 130, 150), [3])
 
 
 def test_memory_grows_with_the_square_of_the_pixels():

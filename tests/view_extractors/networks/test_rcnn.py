@@ -89,7 +89,8 @@ def test_agrees_with_torchvisions_own_inference(make, frames, network):
 
 def test_batch_norm_is_that_of_torchvision_with_the_published_weights(make, network, monkeypatch):
     """Those of Keypoint R-CNN were trained with an epsilon of zero."""
-    made = make(network)
+    monkeypatch.setattr("view_extractors.networks.folding.fold_batch_norms", lambda network: None)
+    made = make.__wrapped__(network)
     state = made._network.state_dict()
     monkeypatch.setattr("torchvision.models._api.load_state_dict_from_url", lambda *_, **__: state)
     theirs = getattr(detection, network.name)(weights="DEFAULT", weights_backbone=None)
@@ -220,7 +221,8 @@ def agree(ours, theirs, limits) -> None:
     for a, b in zip(ours, theirs, strict=True):
         distances_PP = np.abs(a.boxes_P4[:, None] - b.boxes_P4).max(axis=2)
         nearest_P = distances_PP.argmin(axis=1)  # equal scores may change places
-        assert np.abs(a.scores_P - b.scores_P[nearest_P]).max() <= limits["scores"]
+        differs_P = np.abs(a.scores_P - b.scores_P[nearest_P]) > limits["scores"]
+        assert differs_P.sum() <= limits["other_boxes"]
         rows.append((distances_PP.min(axis=1), np.abs(second_heads(a) - second_heads(b)[nearest_P])))
     boxes, heads = map(np.concatenate, zip(*rows, strict=True))
     assert np.median(boxes) <= limits["px"]
@@ -240,8 +242,9 @@ def remade(make, network):
 
 
 #: Measured: up to 3e-4 px, 2e-7 in scores and 9e-7 in masks; in half precision .11 px, 1.5e-4 and 5e-4.
-WITHOUT_HALF = {"px": 0.01, "scores": 1e-5, "heads": 1e-4}
-WITH_HALF = {"px": 0.5, "scores": 2e-3, "heads": 5e-3}
+#: There, rounding may also let another of a random network's many equal proposals win.
+WITHOUT_HALF = {"px": 0.01, "scores": 1e-5, "heads": 1e-4, "other_boxes": 0}
+WITH_HALF = {"px": 0.5, "scores": 2e-3, "heads": 5e-3, "other_boxes": 1}
 
 
 @pytest.mark.filterwarnings("ignore:In CPU autocast")

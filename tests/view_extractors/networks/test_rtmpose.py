@@ -3,6 +3,7 @@
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -13,7 +14,7 @@ import torch
 from cocon.config.schema import MmposeParameters
 from tests.view_extractors.networks.helpers import CPU, needs_gpu, stored
 from view_extractors.base import Resources
-from view_extractors.networks import devices, openmmlab, rtmdet, rtmpose
+from view_extractors.networks import devices, folding, openmmlab, rtmdet, rtmpose
 from view_extractors.networks.persons import Persons
 from view_extractors.networks.resizing import cut_out
 from view_extractors.networks.rtmdet import Rtmdet, letterbox
@@ -195,8 +196,23 @@ def test_the_best_planted_boxes_come_back_as_pixels_of_the_frame(detector, monke
     np.testing.assert_allclose(found.scores_P, 1 / (1 + np.exp([-3.0, -2.0][:most])), rtol=1e-5)
 
 
-def test_decoding_agrees_with_mmdets_own(detector, moving):
-    pictures, scale = letterbox(moving(1, 90, 130))
+@pytest.mark.parametrize(
+    ("frame", "rectangle"), [((240, 320), (480, 640)), ((90, 160), (384, 640)), ((160, 90), (640, 384))]
+)
+def test_the_rectangle_is_the_square_without_most_of_its_grey(moving, frame, rectangle):
+    square, scale = letterbox(moving(1, *frame))
+    smaller, same_scale = letterbox(moving(1, *frame), "rectangle")
+    rows, columns = rectangle
+    assert square.shape[2:] == (640, 640)
+    assert torch.equal(smaller, square[..., :rows, :columns])
+    assert (square[..., rows:, :] == rtmdet.GREY).all()
+    assert (square[..., columns:] == rtmdet.GREY).all()
+    np.testing.assert_array_equal(scale, same_scale)
+
+
+@pytest.mark.parametrize("padding", ["square", "rectangle"])
+def test_decoding_agrees_with_mmdets_own(detector, moving, padding):
+    pictures, scale = letterbox(moving(1, 90, 130), padding)
     module = detector._network.module
     with torch.inference_mode():
         outputs = module.bbox_head(module.extract_feat(detector._network.normalise(pictures)))
@@ -251,7 +267,8 @@ def frames(moving) -> list[np.ndarray]:
 @pytest.fixture(scope="module")
 def whole(frames) -> RtmPose:
     """Detector and pose network that find some persons."""
-    made = make(detector="rtmdet-tiny", detection_score=0.3)
+    with patch.object(folding, "fold_batch_norms"):  # they get their statistics first
+        made = make(detector="rtmdet-tiny", detection_score=0.3)
     detector, pose = made._detector._network, made._network
     square, head = detector.normalise(letterbox(frames)[0]), detector.module.bbox_head
     enlivened(detector.module, lambda: head(detector.module.extract_feat(square)))
@@ -262,6 +279,8 @@ def whole(frames) -> RtmPose:
         distances.bias.data += 4
     persons = pose.normalise(crops(frames, [300, 20, 600, 280]))
     enlivened(pose.module.backbone, lambda: pose.module.backbone(persons))
+    for network in (detector, pose):
+        folding.fold_batch_norms(network.module)
     return made
 
 

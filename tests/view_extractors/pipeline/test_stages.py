@@ -3,14 +3,18 @@
 import re
 import signal
 import threading
+from unittest.mock import Mock
 
+import numpy as np
 import pytest
 import torch
 
 from cocon.config.schema import RgbExtraction
+from cocon.errors import CoConError
+from cocon.machine.gpu.check import Precision
 from cocon.shards import Shard
 from tests.view_extractors.pipeline.conftest import all_views
-from view_extractors.base import Output, Resources
+from view_extractors.base import NotFiniteError, Output, Resources
 from view_extractors.pipeline import stages
 from view_extractors.pipeline.progress import ConsoleProgress
 from view_extractors.pipeline.run import extract
@@ -138,13 +142,16 @@ def test_batches_are_larger_on_a_gpu_and_smaller_for_large_frames(
 
 
 @pytest.mark.usefixtures("as_program")
-def test_batches_are_halved_until_they_fit_a_gpu_and_stay_so(tmp_path, videos, capsys):
+@pytest.mark.parametrize(
+    "lack", [torch.OutOfMemoryError(), RuntimeError("cuDNN error: CUDNN_STATUS_ALLOC_FAILED")]
+)
+def test_batches_are_halved_until_they_fit_a_gpu_and_stay_so(tmp_path, videos, capsys, lack):
     video, sizes, room = {"c": videos["c"]}, [], 3
 
     def infer(batch):
         sizes.append(len(batch))
         if len(batch) > room:
-            raise torch.OutOfMemoryError
+            raise lack
 
     watch(video, tmp_path / "halved", infer, batch_size=10, progress=ConsoleProgress())
     assert sizes == [10, 5, *[2] * 10, 1]
@@ -152,8 +159,42 @@ def test_batches_are_halved_until_they_fit_a_gpu_and_stay_so(tmp_path, videos, c
     watch(video, tmp_path / "whole")
     assert (tmp_path / "halved" / "x.h5").read_bytes() == (tmp_path / "whole" / "x.h5").read_bytes()
     room = 0
-    with pytest.raises(torch.OutOfMemoryError):
+    with pytest.raises(CoConError, match="is out of memory"):
         watch(video, tmp_path, infer)
+
+
+def test_a_frame_of_flow_that_does_not_fit_names_the_setting_of_its_size(tmp_path, videos, monkeypatch):
+    _, flow, *_ = all_views(tmp_path)
+    monkeypatch.setattr(type(flow.extractor), "between", Mock(side_effect=torch.OutOfMemoryError))
+    with pytest.raises(CoConError) as error:
+        extract(videos, [flow], resources=Resources(1))
+    assert "lower extraction.flow.compute_short_side" in error.value.hint
+
+
+@pytest.mark.parametrize("number", [np.nan, np.inf])
+def test_no_backend_stores_a_number_that_is_not_finite(tmp_path, videos, monkeypatch, number):
+    *_, pose = all_views(tmp_path)
+    keypoints = np.full((1, 17, 3), number, np.float32)
+    monkeypatch.setattr(type(pose.extractor), "process", lambda _, batch: [keypoints] * len(batch))
+    with pytest.raises(NotFiniteError):
+        extract(videos, [pose], resources=Resources(1))
+    assert not pose.path.exists()
+
+
+def test_a_gpu_repeats_in_float32_what_overflows_in_half_precision(tmp_path, videos, monkeypatch):
+    def infer(batch):
+        if Precision.half or overflows_always:
+            raise NotFiniteError("not finite")
+
+    monkeypatch.setattr(Precision, "half", True)
+    monkeypatch.setattr(stages, "on_gpu", lambda *_: True)
+    overflows_always = False
+    watch(videos, tmp_path / "repeated", infer)
+    watch(videos, tmp_path / "whole")
+    assert (tmp_path / "repeated" / "x.h5").read_bytes() == (tmp_path / "whole" / "x.h5").read_bytes()
+    overflows_always = True
+    with pytest.raises(NotFiniteError):
+        watch(videos, tmp_path, infer)
 
 
 @pytest.mark.parametrize("threads", [1, 2])
