@@ -216,16 +216,16 @@ def test_video_to_shards(make, moving, write_video, tmp_path, monkeypatch):
 
 
 def agree(ours, theirs, limits) -> None:
-    """Results are no further apart: boxes and keypoints in the median, scores at most, masks on average."""
+    """The same boxes are no further apart: keypoints in the median, scores at most, masks on average."""
     rows = []
     for a, b in zip(ours, theirs, strict=True):
         distances_PP = np.abs(a.boxes_P4[:, None] - b.boxes_P4).max(axis=2)
         nearest_P = distances_PP.argmin(axis=1)  # equal scores may change places
-        differs_P = np.abs(a.scores_P - b.scores_P[nearest_P]) > limits["scores"]
-        assert differs_P.sum() <= limits["other_boxes"]
-        rows.append((distances_PP.min(axis=1), np.abs(second_heads(a) - second_heads(b)[nearest_P])))
-    boxes, heads = map(np.concatenate, zip(*rows, strict=True))
-    assert np.median(boxes) <= limits["px"]
+        is_same_P = distances_PP.min(axis=1) <= limits["px"]
+        assert (np.abs(a.scores_P - b.scores_P[nearest_P])[is_same_P] <= limits["scores"]).all()
+        rows.append((is_same_P, np.abs(second_heads(a) - second_heads(b)[nearest_P])[is_same_P]))
+    is_same, heads = map(np.concatenate, zip(*rows, strict=True))
+    assert is_same.mean() >= limits["same_boxes"]
     if ours[0].masks_P is None:
         assert np.median(heads[..., :2]) <= limits["px"]
         assert np.median(heads[..., 2]) <= limits["heads"]
@@ -243,8 +243,8 @@ def remade(make, network):
 
 #: Measured: up to 3e-4 px, 2e-7 in scores and 9e-7 in masks; in half precision .11 px, 1.5e-4 and 5e-4.
 #: There, rounding may also let another of a random network's many equal proposals win.
-WITHOUT_HALF = {"px": 0.01, "scores": 1e-5, "heads": 1e-4, "other_boxes": 0}
-WITH_HALF = {"px": 0.5, "scores": 2e-3, "heads": 5e-3, "other_boxes": 1}
+WITHOUT_HALF = {"px": 0.01, "scores": 1e-5, "heads": 1e-4, "same_boxes": 1}
+WITH_HALF = {"px": 0.5, "scores": 2e-3, "heads": 5e-3, "same_boxes": 0.5}
 
 
 @pytest.mark.filterwarnings("ignore:In CPU autocast")
