@@ -4,7 +4,7 @@
 
 Snakemake runs the whole graph of `eval_hmdb51` with its real scheduler, on a simulated machine. Each job
 sleeps for a fraction of the time that the planner expects at the datasets' full size, and leaves empty files.
-A job that shares its GPU is taken to be as much slower, even if it is alone there.
+Jobs that share a GPU divide its time, so sharing gains nothing here.
 No order of the jobs can be shorter than their longest chain, their GPU time over the GPUs, or their core time
 over the cores. The largest of these is the bound. Snakemake's own time counts against the run, and is
 magnified by the same fraction. The last line is one JSON object.
@@ -53,12 +53,16 @@ class SleepingJobs:
     Attributes:
         expected: the time of a job, by its dataset and its name in a plan.
         fraction: the share of it that the job sleeps.
+        gpus: the GPUs of the machine.
+        on_gpus: the jobs that are running on them.
         chains: by job, the time of the longest chain that ends with it.
         moments: the readings of the clock at which jobs began and ended.
     """
 
     expected: Mapping[tuple[str, str], float]
     fraction: float
+    gpus: int
+    on_gpus: set[Any] = field(default_factory=set)
     gpu_seconds: list[float] = field(default_factory=list)
     core_seconds: list[float] = field(default_factory=list)
     chains: dict[Any, float] = field(default_factory=dict)
@@ -68,7 +72,10 @@ class SleepingJobs:
         """Sleep in the place of one of Snakemake's jobs, and create its outputs."""
         seconds = sum(self.expected[job.wildcards.dataset, name] for name in names_in_plan(job))
         self.moments.append(time.monotonic())
-        time.sleep(seconds * self.fraction * job.resources.get("jobs_per_gpu", 1))
+        if job.resources.get("gpu"):
+            self._sleep_on_gpu(job, seconds * self.fraction)
+        else:
+            time.sleep(seconds * self.fraction)
         for output in job.output:
             if output.is_directory:
                 Path(output).mkdir(exist_ok=True)
@@ -82,6 +89,15 @@ class SleepingJobs:
         self.chains[job] = seconds + max(
             (self.chains[before] for before in job.dag.dependencies[job]), default=0
         )
+
+    def _sleep_on_gpu(self, job: Any, seconds: float) -> None:
+        """Sleep until the job has had so many seconds of a GPU."""
+        self.on_gpus.add(job)
+        while seconds > 0:
+            began = time.monotonic()
+            time.sleep(min(seconds, 0.02))
+            seconds -= (time.monotonic() - began) * min(1, self.gpus / len(self.on_gpus))
+        self.on_gpus.remove(job)
 
 
 def names_in_plan(job: Any) -> list[str]:
@@ -169,7 +185,7 @@ def measure(args: argparse.Namespace, gpus: int, folder: str) -> dict[str, float
         stages_of_target(config, TARGET, gpus, {name: Measured() for name in DATASETS}, {}, args.cores)
     )
     estimate = total_hours(stages, args.cores, gpus)
-    jobs = SleepingJobs(expected_seconds(config, gpus), args.seconds / (3600 * estimate))
+    jobs = SleepingJobs(expected_seconds(config, gpus), args.seconds / (3600 * estimate), gpus)
     write_datasets()
     arguments = [TARGET, "-s", PROGRAM / "Snakefile", "--cores", args.cores, "--configfile", SETTINGS]
     log = Path("run.log")

@@ -14,8 +14,8 @@ from cocon.registry.protocols import FRAMES, PROTOCOLS
 #: Our own recipes set these keys for the usual backends, so they are not reported when another is used.
 _SHIPPED = ("halve_short", "follow", "motion")
 _SHIPPED_TVL1 = {"preset": "fast"}
-#: The paper's recipes hold these options ready for Detectron2, whichever backend is chosen.
-_PAPERS_DETECTOR = {"frame_short_side": 192}
+#: The paper's recipes hold these options ready for Detectron2 and MMPose, whichever backend is chosen.
+_PAPERS_BACKENDS = {"detectron2": {"frame_short_side": 192}, "mmpose": {"padding": "rectangle"}}
 _FOLDER_RECIPES = (
     "recipes.small.",
     "recipes.observed.",
@@ -66,7 +66,7 @@ def _is_set(section: Section, key: str, prefix: str) -> bool:
     if key not in section.model_fields_set or (key in _SHIPPED and prefix.startswith(_FOLDER_RECIPES)):
         return False
     inner = getattr(section, key)
-    if key == "detectron2" and inner.model_dump(exclude_unset=True) == _PAPERS_DETECTOR:
+    if key in _PAPERS_BACKENDS and inner.model_dump(exclude_unset=True) == _PAPERS_BACKENDS[key]:
         return False
     is_of_ours = prefix.startswith(_FOLDER_RECIPES)
     if key == "tvl1" and is_of_ours and inner.model_dump(exclude_unset=True) == _SHIPPED_TVL1:

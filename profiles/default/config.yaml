@@ -8,8 +8,8 @@ __definitions__:
   - "with suppress(ImportError): from cocon.config import under_snakemake; under_snakemake.check_command_line()"
   - "with suppress(ImportError): from cocon.workflow import plain_errors; plain_errors.PlainErrors().install()"
 
-# GPUs that jobs may use at the same time on this machine, each of them a device of its own: all that it has, unless
-# you say otherwise. Jobs ask for a GPU only if config.yaml's `device` lets them.
+# GPUs that jobs may use at the same time on this machine: all that it has, unless you say otherwise.
+# Jobs ask for a GPU only if config.yaml's `device` lets them.
 # resources:
 #   - gpu=1
 # an interrupted job is rerun without asking
