@@ -10,9 +10,8 @@ from functools import partial
 
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TRAIN
-from cocon.errors import ConfigError
 from cocon.machine.gpu import check
-from cocon.machine.gpu.cards import Card, device_order, visible_devices
+from cocon.machine.gpu.cards import Card, device_order
 from cocon.machine.gpu.choice import Survey
 from cocon.planning.memory import footprint
 from cocon.registry.backends import backend_named
@@ -80,11 +79,13 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
     found = replace(found, cards=sound or found.cards)
     found.hide_unusable()
     if found.cards and found.cards[0] not in faulty.get("training", ()) and check.is_on():
-        card = min(found.cards, key=lambda card: card.memory)  # a job may get any
+        # A job leases the largest cards if the others are too small.
+        together = max(config.jobs.pretrain_stage1.gpus, config.jobs.pretrain_stage2.gpus)
+        card = sorted(found.cards, key=lambda card: card.memory)[-together:][0]
         for dataset in dict.fromkeys(job.wildcards.get("dataset", "") for job in work):
             dataset_work = [job for job in work if job.wildcards.get("dataset") == dataset]
             need = _need(project, dataset, dataset_work, card)
-            if need and (warning := _check_fit(need, card, found, config.datasets[dataset].recipe)):
+            if need and (warning := check_fit(need, card, config.datasets[dataset].recipe)):
                 log.warning(warning)
 
 
@@ -98,24 +99,6 @@ def _faulty_cards(part: str, cards: Sequence[Card], log: logging.Logger, *, requ
     for line in dict.fromkeys(lines):
         log.warning(line)
     return [card for card, verdict in zip(cards, verdicts, strict=True) if verdict.fault]
-
-
-def _check_fit(need: Need, smallest: Card, found: Survey, recipe: str) -> str:
-    """Do what :func:`check_fit` does, but first advise to leave out small cards if others are enough."""
-    # The variable has been set to the working cards, in their order.
-    names = [
-        name
-        for name, card in zip(visible_devices(os.environ), found.cards, strict=True)
-        if card.memory > smallest.memory and card.memory >= need.bytes
-    ]
-    advice = f"to use only the larger GPUs, put `CUDA_VISIBLE_DEVICES={','.join(names)}` before the command"
-    try:
-        warning = check_fit(need, smallest, recipe)
-    except ConfigError as error:
-        if names:
-            error.hint = f"{advice}; or {error.hint}"
-        raise
-    return f"{warning}; or, {advice}" if warning and names else warning
 
 
 def _need(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) -> Need | None:

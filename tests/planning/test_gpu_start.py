@@ -99,16 +99,9 @@ def test_a_training_that_cannot_fit_stops_the_run(caplog: pytest.LogCaptureFixtu
     assert "at least 4.0 GiB, and the GPU RTX has 5.0 GiB; if it runs out of memory, lower" in caplog.text
 
 
-def test_beside_a_small_card_the_hint_names_the_large_ones(
-    caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("cocon.machine.gpu.cards.visible_devices", lambda: ["3", "5", "6"])
-
-    def cards_of(*gibibytes: float) -> Survey:
-        return Survey(tuple(Card(n, "RTX", int(size * 2**30), "7.5") for n, size in enumerate(gibibytes)))
-
-    with pytest.raises(ConfigError, match=r"the GPU RTX has 4\.0 GiB") as error:
-        start(cards_of(4, 24, 6), STAGE2)
-    assert error.value.hint.startswith("to use only the larger GPUs, put `CUDA_VISIBLE_DEVICES=5` before")
-    start(cards_of(24, 8.5, 24), STAGE2)
-    assert "put `CUDA_VISIBLE_DEVICES=3,6` before the command" in caplog.text
+def test_a_small_card_stops_a_run_only_if_a_training_needs_it() -> None:
+    sizes = (2, 24, 24, 24)
+    found = Survey(tuple(Card(index, "RTX", size << 30, "7.5") for index, size in enumerate(sizes)))
+    start(found, STAGE2, gpus=2)
+    with pytest.raises(ConfigError, match=r"the GPU RTX has 2\.0 GiB"):
+        start(found, STAGE2, gpus=4)

@@ -26,7 +26,7 @@ SHARES = (1, 2, 4)
 _QUARTERS = 4
 #: seconds between two attempts while all cards are taken
 _PATIENCE = 0.5
-#: No job waits for more than this share of a card's memory, since a desktop never frees the rest.
+#: No job counts on more than this share of a card's memory, since a desktop never frees the rest.
 _MOST_AWAITED = 0.75
 #: tells the processes of a job step, by node, the positions of their devices among the visible ones
 _OF_STEP = "COCON_STEP_GPUS"
@@ -83,6 +83,9 @@ def _acquire(nodes: Sequence[str], wanted: int, count: int, jobs_per_gpu: int, m
     while True:
         listed = [] if job else listed_cards()
         cards = {device: card_called(device, listed) for device in visible_devices()}
+        # A card that is too small is left out, unless the job has no larger ones.
+        least = min(memory / _MOST_AWAITED, sorted(card.memory for card in cards.values())[-count])
+        cards = {device: card for device, card in cards.items() if not 0 < card.memory < least}
         full = [device for device, card in cards.items() if not _has_room(card, memory)]
         with_room = {device: card for device, card in cards.items() if device not in full}
         # Only one process chooses at a time: otherwise two jobs of two cards each could take one each.

@@ -5,10 +5,15 @@ from pathlib import Path
 
 
 def card(
-    number: int, free: int = 8000, mode: str = "Default", driver: str = "580.65", name: str = "RTX"
+    number: int,
+    free: int = 8000,
+    mode: str = "Default",
+    driver: str = "580.65",
+    name: str = "RTX",
+    total: int = 8192,
 ) -> str:
-    """Return the row of a card of 8192 MiB, whose UUID begins with GPU-a for card 0, GPU-b for card 1."""
-    return f"{number}, GPU-{'abcd'[number]}1234, {name}, {driver}, 8192, {free}, {mode}, 8.6"
+    """Return the row of a card, in MiB, whose UUID begins with GPU-a for card 0, GPU-b for card 1."""
+    return f"{number}, GPU-{'abcd'[number]}1234, {name}, {driver}, {total}, {free}, {mode}, 8.6"
 
 
 def install(folder: Path, cards: Sequence[str], programs: Sequence[str] = ()) -> None:

@@ -221,3 +221,11 @@ def test_a_job_that_runs_out_of_memory_beside_others_is_repeated_alone(tmp_path,
 
 def test_another_failure_of_a_shared_job_is_not_repeated(tmp_path):
     assert lease(tmp_path, "sh", "-c", "exit 7", options="--jobs-per-gpu 4").wait(30) == 7
+
+
+def test_a_job_waits_for_the_large_card_beside_one_that_is_too_small(tmp_path, hold):
+    driver.install(tmp_path, [driver.card(0, free=4000, total=4096), driver.card(1)])
+    large = {"devices": "0,1", "options": "--gpu-mb 3900"}
+    assert said(hold(**large)) == "GPU 1"
+    assert said(hold(**large)) == "waiting for 1 of 1 GPUs"
+    assert said(hold(devices="0,1")) == "GPU 0"
