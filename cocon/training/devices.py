@@ -146,6 +146,10 @@ def world(device: str = "auto", threads: int | None = None) -> Iterator[World]:
         torch.set_num_threads(threads)
     keep_freed_memory()
     with flushed_denormals(), _process_group(device) as here:
+        granted = os.environ.get("OMP_NUM_THREADS", "")
+        if threads is None and here.device.type == "cuda" and granted.isdecimal():
+            # torch stops at the physical cores, but each logical one can load clips.
+            torch.set_num_threads(max(1, int(granted)))
         yield here
 
 

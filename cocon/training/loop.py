@@ -226,7 +226,7 @@ class Loop(Optimisation[BatchT]):
         if self.switches != Switches():
             self.reporter.say(f"computing with {self.switches}")
         if self.workers:
-            self.reporter.say(f"{self.workers} processes load data")
+            self.reporter.say(f"workers that load data: {self.workers}")
         self._restore(resume)
         with self._running():
             # Epoch 0 measures the weights at the start, which a resumed run does not have.

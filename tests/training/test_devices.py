@@ -8,6 +8,7 @@ from unittest.mock import Mock
 import pytest
 import torch
 
+from cocon.data.loader import number_of_workers
 from cocon.errors import CheckpointError, ConfigError
 from cocon.training.devices import World, resolve_device, world
 
@@ -32,6 +33,17 @@ def test_threads() -> None:
                 assert (alone.rank, alone.size) == (0, 1)
         with world("cpu"):
             assert torch.get_num_threads() == before + 2
+    finally:
+        torch.set_num_threads(before)
+
+
+def test_a_gpu_has_a_loader_for_each_further_core_of_its_job(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("cocon.training.devices.choose_device", lambda *_: "cuda:0")
+    monkeypatch.setenv("OMP_NUM_THREADS", "13")
+    before = torch.get_num_threads()
+    try:
+        with world("cuda") as here:
+            assert number_of_workers("auto", here.device, batch_bytes=0) == 12
     finally:
         torch.set_num_threads(before)
 
