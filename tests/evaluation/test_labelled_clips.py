@@ -6,6 +6,7 @@ import torch
 
 from cocon.config.schema import Clip
 from cocon.data.augmentation import by_operations, to_network_input
+from cocon.data.cutouts import Cutout
 from cocon.evaluation import labelled_clips
 from cocon.evaluation.labelled_clips import LabelledClips, _resized_crop, augment_clips
 from cocon.registry.views import COCO_KEYPOINTS, VIEWS
@@ -27,13 +28,18 @@ def test_item_follows_from_seed_and_key_alone(shards: ShardSet) -> None:
     assert not torch.equal(clips(seed=1)[2, 0].frames, frames)
 
 
+def _resized(frames_FHWC: np.ndarray, rows_T: np.ndarray, size: int, seed: int) -> torch.Tensor:
+    crop = _resized_crop(frames_FHWC, np.random.default_rng(seed))
+    return torch.from_numpy(Cutout(frames_FHWC, rows_T, crop, size).pixels()).permute(0, 3, 1, 2)
+
+
 def test_crop_keeps_within_area_and_is_the_same_for_all_frames() -> None:
     rows, columns = np.meshgrid(np.arange(60), np.arange(80), indexing="ij")
     frame_HWC = np.stack([2 * rows, 2 * columns], axis=-1).astype(np.uint8)
     frames = np.stack([frame_HWC] * 3)
     areas, aspects = [], []
     for seed in range(200):
-        crop = _resized_crop(frames, np.array([0, 1, 1]), 32, np.random.default_rng(seed))
+        crop = _resized(frames, np.array([0, 1, 1]), 32, seed)
         assert crop.shape == (3, 2, 32, 32)
         assert torch.equal(crop[0], crop[2])
         # From the first to the last row or column lie 31 / 32 of the crop.
@@ -50,7 +56,7 @@ def test_crop_keeps_within_area_and_is_the_same_for_all_frames() -> None:
 @pytest.mark.parametrize("channels", [1, 2, 3, 17])
 def test_all_views_can_be_resized(channels: int) -> None:
     frames = np.full((4, 20, 30, channels), 77, np.uint8)
-    crop = _resized_crop(frames, np.arange(4), 16, np.random.default_rng(0))
+    crop = _resized(frames, np.arange(4), 16, seed=0)
     assert torch.equal(crop, torch.full((4, channels, 16, 16), 77, dtype=torch.uint8))
 
 

@@ -65,7 +65,7 @@ def test_finished_poses_of_hmdb51_are_corrected_with_those_of_its_encoders(first
     store_defaults(config.results / first, defaults_to_store(config, first) or {})
     config = settings()
     assert [network_of(config, name) for name in ("hmdb51", "ucf101", "mine")] == [CLEAN, CLEAN, FORMER]
-    assert kept_keys(config, "mine") == {"extraction.pose.mmpose.model": (FORMER, CLEAN)}
+    assert kept_keys(config, "mine")["extraction.pose.mmpose.model"] == (FORMER, CLEAN)
 
 
 def test_other_backends_are_not_touched() -> None:

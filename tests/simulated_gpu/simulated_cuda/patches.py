@@ -124,6 +124,7 @@ def _patch_runtime() -> None:
         current_device=_returning(0),
         current_stream=Stream,
         device_count=lambda: int(CARD.is_available()),
+        get_arch_list=_returning([]),
         get_device_properties=CARD.properties,
         is_available=CARD.is_available,
         is_bf16_supported=_returning(True),
