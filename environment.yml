@@ -12,6 +12,7 @@ dependencies:
   - jinja2 >=3.1
   - python-libarchive-c >=5.1
   - lz4 >=4.3
+  - matplotlib-base >=3.9
   - numba >=0.61
   - numpy >=1.26
   - openpyxl >=3.1

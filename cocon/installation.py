@@ -31,7 +31,7 @@ _EXTRAS = {
     "train": ("onnx", "safetensors", "torch"),
     "published": ("huggingface_hub", "transformers"),
     "workflow": ("libarchive", "scipy", "snakemake", "threadpoolctl"),
-    "report": ("jinja2", "markupsafe", "pygments"),
+    "report": ("jinja2", "markupsafe", "matplotlib", "pygments"),
     "tensorboard": ("tensorboard",),
     "torchvision": ("torchvision",),
     "wandb": ("wandb",),

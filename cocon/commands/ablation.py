@@ -22,12 +22,16 @@ from pydantic import Field
 
 from cocon.commands.arguments import add_table_files, gate_of
 from cocon.commands.summary import Seen
+from cocon.commands.table import write_table
 from cocon.config.load import parse_settings
 from cocon.config.schema import Section
+from cocon.config.schema.config import SWEPT_LABELS
 from cocon.config.sweeps import fault_of_references
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.few_labels import labels_if_fewer
+from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.ablation import (
+    FIRST_VARIANT,
     REFERENCES,
     AblationResult,
     gather,
@@ -35,16 +39,18 @@ from cocon.evaluation.ablation import (
     warnings_of_groups,
     write_ablation,
 )
-from cocon.evaluation.ablation_tables import accuracy_tables, format_ablation, notes_of, setting_of
+from cocon.evaluation.ablation_tables import format_ablation
 from cocon.evaluation.ablation_trainings import curves_of, trainings_in, warnings_of
 from cocon.evaluation.accuracy_table import grouped
+from cocon.evaluation.paper import Setting
+from cocon.evaluation.paper_table.figures import Origin
+from cocon.evaluation.paper_table.layout import Wishes
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
 from cocon.evaluation.training_notes import notes_of_checkpoints
-from cocon.files import output_file, write_text
+from cocon.files import output_file
 from cocon.files.checked import parse_object
+from cocon.registry.pretrainings import PRETRAININGS
 from cocon.text.brace_paths import expanded
-from cocon.text.latex import as_latex
-from cocon.text.markdown import as_markdown
 from cocon.text.terminal import say
 from cocon.text.words import listed
 from cocon.training.provenance import provenance
@@ -76,7 +82,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     source.add_argument(
         "--sweep", help='JSON or a file: {"variants": [...]}, each with label, metrics, relations, neighbours'
     )
-    source.add_argument("--show", type=Path, metavar="ABLATION", help="print the tables of an ablation")
+    source.add_argument("--show", type=Path, metavar="ABLATION", help="print all tables of an ablation")
     parser.add_argument(
         "--relations", nargs="*", default=[], metavar="JSON", help="output of `cocon relations`"
     )
@@ -103,13 +109,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="ROW",
         help=f"what the rows are compared with; default: the first variant, {', '.join(REFERENCES[1:])}",
     )
+    parser.add_argument("--setting", help="datasets, network and views, to select published figures: JSON")
     add_table_files(parser)
-    parser.add_argument("--latex", type=output_file, help="the .tex to write, with the accuracies")
-    parser.add_argument("--markdown", type=output_file, help="the .md to write, with the accuracies")
+    parser.add_argument("--latex", type=output_file, help="the .tex to write, as `cocon table` does")
+    parser.add_argument("--markdown", type=output_file, help="the .md to write, as `cocon table` does")
 
 
 def run(args: argparse.Namespace) -> None:
-    """Print the tables; with ``--metrics`` write them first."""
+    """Write the files and print the table for a paper; with ``--show``, print all tables instead."""
     if args.show:
         ablation = read_ablation(args.show)
         _write_for_papers(ablation, args)
@@ -144,9 +151,26 @@ def run(args: argparse.Namespace) -> None:
     warnings = [*warnings_of_groups(ablation.cells), *_lacking_rows(ablation), *warnings_of(trainings)]
     warnings += notes_of_checkpoints(args.imported)
     ablation = replace(ablation, warnings=warnings, settings=args.settings, versions=provenance())
-    _write_for_papers(ablation, args)
+    ablation = replace(
+        ablation,
+        titles={name: PRETRAININGS[name].title for name in _pretrainings(ablation) if name in PRETRAININGS},
+        setting=parse_settings(args.setting, Setting).model_dump(mode="json") if args.setting else {},
+        fewer_labels=_fewer_labels(ablation, videos),
+    )
+    table = _write_for_papers(ablation, args)
     write_ablation(ablation, args.output, args.csv)
-    say(format_ablation(ablation))
+    say(table)
+
+
+def _pretrainings(ablation: AblationResult) -> list[str]:
+    return list(dict.fromkeys(cell.pretraining for cell in ablation.cells))
+
+
+def _fewer_labels(ablation: AblationResult, videos: Sequence[Video]) -> dict[str, tuple[int, int]]:
+    """Return the true labels per class, for each swept number that some class does not have."""
+    amounts = {values[SWEPT_LABELS] for values in ablation.variants.values() if SWEPT_LABELS in values}
+    found = {amount: labels_if_fewer(videos, ablation.cells[0].splits, amount) for amount in sorted(amounts)}
+    return {amount: counts for amount, counts in found.items() if counts}
 
 
 def _check_references(references: Sequence[str], ablation: AblationResult) -> None:
@@ -164,10 +188,18 @@ def _lacking_rows(ablation: AblationResult) -> Iterator[str]:
             yield f"{pretraining} has no row with {listed(lacking, quoted=False)}: it needs other views"
 
 
-def _write_for_papers(ablation: AblationResult, args: argparse.Namespace) -> None:
-    for path, render in ((args.latex, as_latex), (args.markdown, as_markdown)):
-        if path:
-            write_text(path, render(accuracy_tables(ablation), setting_of(ablation), notes_of(ablation)))
+def _write_for_papers(ablation: AblationResult, args: argparse.Namespace) -> str:
+    """Write the one table of an ablation, and return it for the terminal."""
+    first = ablation.cells[0]
+    usual = first.pretraining if len(_pretrainings(ablation)) > 1 else FIRST_VARIANT
+    named = args.references or Origin(ablation.settings).section.get("references")
+    reference = named[0] if named else usual
+    if reference == FIRST_VARIANT:
+        reference = next(iter(ablation.variants), "")
+    wishes = Wishes(reference=reference if ablation.tested else "")
+    return write_table(
+        [ablation], wishes, list(filter(None, [args.latex])), list(filter(None, [args.markdown]))
+    )
 
 
 def _files(patterns: Iterable[str]) -> list[Path]:

@@ -1,18 +1,22 @@
-"""``cocon curves``: do training runs find videos of the same class, or push them apart?
+"""``cocon curves``: draw a figure that fits the column of a paper, and print its caption.
 
-It draws one figure from many logs. A path may be a pattern of many:
-``results/demo/{,seed1/}pretrain/{cpc,nce}/log.jsonl``. A run that continues from stage 1 needs the logs of
-its stage 1 as well, so that its steps count from the beginning.
+    cocon curves --ablation ablation_labels.json --figure linear --panels ensemble rgb --output labels.pdf
+    cocon curves --ablation ablation_methods.json --panels cocon/L_sync 'cpc/loss:Baseline' --output loss.pdf
 
-With ``--ablation`` it draws the losses of an ablation's trainings, or its accuracy over the swept number.
+A panel is chosen by words, joined by /, and a title may follow after a colon. A panel of a training has its
+pretraining and swept values, and loss, accuracy, neighbours or a term such as L_sync. Any other has its view.
+
+With --logs, it shows whether trainings find videos of the same class. A path may be a pattern, as
+results/demo/{,seed1/}pretrain/{cpc,nce}/log.jsonl is. A training that continues stage 1 needs its logs too.
 """
 
 import argparse
 import logging
 from pathlib import Path
 
+from cocon.evaluation.ablation import read_ablation
 from cocon.evaluation.ablation_trainings import TRAINING_FIGURE
-from cocon.files import output_file, write_text
+from cocon.files import output_file
 from cocon.text.brace_paths import expanded
 from cocon.text.terminal import say
 
@@ -22,48 +26,42 @@ log = logging.getLogger(__name__)
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     source = parser.add_mutually_exclusive_group(required=True)
+    source.add_argument("--ablation", type=Path, metavar="JSON", help="a file ablation_<name>.json")
     source.add_argument(
         "--logs",
         nargs="+",
         metavar="JSONL",
         help="<pretraining>/log.jsonl and stage1/<view>.log.jsonl, of any number of seeds",
     )
-    source.add_argument("--ablation", type=Path, metavar="JSON", help="what `cocon ablation` wrote")
-    parser.add_argument(
-        "--figure",
-        default=TRAINING_FIGURE,
-        help=f"with --ablation: {TRAINING_FIGURE}, or a protocol for its accuracy over the swept number",
-    )
-    parser.add_argument("--output", required=True, type=output_file, help="the .svg to write")
+    add = parser.add_argument
+    about = f"with --ablation: {TRAINING_FIGURE}, or a protocol for its accuracy over the swept number"
+    add("--figure", default=TRAINING_FIGURE, help=about)
+    about = "the panels, in this order; default: all but the terms of the loss"
+    add("--panels", nargs="+", default=[], metavar="WORDS", help=about)
+    about = "a style of matplotlib, by its file or its name; figure.figsize is the size of a row of panels"
+    add("--style", action="append", default=[], help=about)
+    add("--output", required=True, type=output_file, help="the .pdf, .png or .svg to write")
 
 
 def run(args: argparse.Namespace) -> None:
     """Draw the figure."""
-    if args.ablation:
-        _draw_ablation(args)
+    # Importing matplotlib takes a second, which the help need not wait for.
+    from cocon.report import ablation_figures, paper_figure, same_class_figure
+
+    paper_figure.check_format(args.output)
+    if args.ablation and args.figure == TRAINING_FIGURE:
+        charts = ablation_figures.training_charts(read_ablation(args.ablation))
+    elif args.ablation:
+        charts = ablation_figures.sweep_charts(read_ablation(args.ablation), args.figure)
     else:
-        _draw_logs(args)
-
-
-def _draw_ablation(args: argparse.Namespace) -> None:
-    from cocon.evaluation.ablation import read_ablation
-    from cocon.report.ablation_figures import sweep_figure, training_figure
-
-    ablation = read_ablation(args.ablation)
-    drawn = (
-        training_figure(ablation) if args.figure == TRAINING_FIGURE else sweep_figure(ablation, args.figure)
-    )
-    write_text(args.output, drawn + "\n")
-
-
-def _draw_logs(args: argparse.Namespace) -> None:
-    """Draw the figure of logs, and print where each line ends."""
-    from cocon.report.same_class_figure import write_figure
-
-    curves = write_figure(args.output, [Path(path) for path in expanded(args.logs)])
-    if not curves:
-        log.warning("%s: no log has measurements; train with probe_every", args.output)
-    for curve in curves:
-        spread = f" ± {100 * curve.sds[-1]:.1f}" if curve.sds else ""
-        share = f"{100 * curve.means[0]:.1f} to {100 * curve.means[-1]:.1f}{spread} %"
-        say(f"{curve.view}, {curve.pretraining}: {share} of the nearest videos are of the same class")
+        logs = [same_class_figure.read_log(Path(path)) for path in dict.fromkeys(expanded(args.logs))]
+        curves = same_class_figure.curves_of(logs)
+        if not curves:
+            log.warning("%s: no log has measurements; train with probe_every", args.output)
+        for curve in curves:
+            spread = f" ± {100 * curve.sds[-1]:.1f}" if curve.sds else ""
+            share = f"{100 * curve.means[0]:.1f} to {100 * curve.means[-1]:.1f}{spread} %"
+            say(f"{curve.view}, {curve.pretraining}: {share} of the nearest videos are of the same class")
+        charts = same_class_figure.charts_of(curves, logs)
+    paper_figure.write_figure(args.output, charts.choose(args.panels), args.style)
+    say(charts.caption)

@@ -25,6 +25,7 @@ from cocon.registry.rules import RunStage, rule_named
 from cocon.text.messages import level
 from cocon.text.terminal import printable, roughly, say
 from cocon.workflow.plain_errors import sentence
+from cocon.workflow.watch.job_logs import last_words, position_in
 
 #: Snakemake's messages that are shown because they announce a long wait
 _SLOW = ("Creating conda environment", "Running post-deploy script", "Pulling singularity image")
@@ -32,14 +33,8 @@ _SLOW = ("Creating conda environment", "Running post-deploy script", "Pulling si
 _REPEATED = ("Exiting because a job execution failed", "At least one job did not complete")
 _RETRY = "Trying to restart job"
 _REDRAW_SECONDS = 1.0
-_TAIL = 10  # lines of a failed job's log
-#: how errors begin in a log
-_ERROR = re.compile(r"error: |(?:cocon|view-extractors) [\w-]+: ")
 #: what a job says if its GPU computes less, or nothing; on a cluster only the job can know
 _GPU_WARNING = re.compile(r"^warning: (.*(?:the GPU|fused kernels).*)$", re.M)
-#: how programs of this project log how far they are: a training, an extraction, the renderer
-_POSITION = re.compile(r"(?P<unit>epoch |\[|rendered )(?P<done>\d+)(?:/| of )(?P<total>\d+)")
-_UNITS = {"epoch ": "epoch", "[": "video", "rendered ": "clip"}
 
 
 @dataclass
@@ -64,10 +59,9 @@ class RunningJob:
         """Return a line of at most ``width`` characters with the job's task, time and progress."""
         now = time.monotonic()
         state = f", {clock(now - self.began)}"
-        if positions := [match for log in self.logs for match in _POSITION.finditer(_read_end(log))]:
-            done = int(positions[-1]["done"])
-            total = int(positions[-1]["total"])
-            state += f": {_UNITS[positions[-1]['unit']]} {done}/{total}"
+        if positions := list(filter(None, map(position_in, self.logs))):
+            unit, done, total = positions[-1]
+            state += f": {unit} {done}/{total}"
             if not self.seen or done != self.seen[-1][0]:
                 self.seen = [*self.seen[:1], (done, now)]
             (first, since) = self.seen[0]
@@ -209,9 +203,7 @@ class Progress:
         self.failed.append(job.text)
         lines = [f"FAILED: {job.text}"]
         for log in job.logs:
-            tail = [line for line in _read_end(log, 10_000).splitlines() if line.strip()][-_TAIL:]
-            errors = [number for number, line in enumerate(tail) if _ERROR.match(line)]
-            lines += [f"    {line}" for line in tail[errors[-1] if errors else 0 :]]
+            lines += [f"    {line}" for line in last_words(log)]
             lines.append(f"  log: {log}")
         self._say("\n".join(lines))
 
@@ -336,14 +328,5 @@ def _read_start(log: Path, size: int = 10_000) -> str:
     try:
         with log.open(errors="replace") as file:
             return file.read(size)
-    except OSError:
-        return ""
-
-
-def _read_end(log: Path, size: int = 1000) -> str:
-    try:
-        with log.open("rb") as file:
-            file.seek(max(0, log.stat().st_size - size))
-            return file.read().decode(errors="replace")
     except OSError:
         return ""

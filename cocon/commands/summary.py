@@ -261,4 +261,6 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
         table = config.results / config.ablations[name].dataset / f"ablation_{name}.csv"
         say(f"\ntable: {table.absolute()}")
         say(f"beside it for a paper: {table.stem}.tex, {table.stem}.md, and any figures {table.stem}.*.svg")
+    if ablations:
+        say("`cocon table` and `cocon curves` choose other rows, columns and panels from its .json.")
     return bool(names or ablations)

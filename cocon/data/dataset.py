@@ -13,7 +13,7 @@ from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import ClipDataset
 from cocon.data.signal_clips import open_view
 from cocon.datasets.manifest import read_manifest, videos_of
-from cocon.errors import ConfigError, DatasetError
+from cocon.errors import ConfigError, DatasetError, ShardError
 from cocon.registry.views import SIGNAL, view_named
 
 
@@ -48,7 +48,7 @@ class ShardDataset(Dataset[dict[str, Any]]):
         views: Sequence[str] = ("rgb",),
         *,
         role: str = "train",
-        split: str = "1",
+        split: str | int = "1",
         clip: Clip | None = None,
         augmentation: Augmentation | None = None,
     ) -> None:
@@ -57,11 +57,13 @@ class ShardDataset(Dataset[dict[str, Any]]):
                 f"{views!r} is not a list of views that are stored as clips, such as ['rgb', 'flow']"
             )
         listed = read_manifest(Path(results, "manifest.csv"))
+        if not Path(results, "shards").is_dir():
+            raise _without_shards(Path(results))
         shards = {view: open_view(Path(results, "shards"), view) for view in views}
         self.classes = sorted({video.label for video in listed if video.label})
         self._videos = [
             video
-            for video in videos_of(listed, split, role)
+            for video in videos_of(listed, str(split), role)
             if all(shard_set.has(video.id) for shard_set in shards.values())
         ]
         if not self._videos:
@@ -90,3 +92,12 @@ class ShardDataset(Dataset[dict[str, Any]]):
             "label": self.classes.index(video.label) if video.label else -1,
             "inputs": {view: x_1NCKHW[0].contiguous() for view, x_1NCKHW in inputs.items()},
         }
+
+
+def _without_shards(results: Path) -> ShardError:
+    """Return the error for a data set that has a table of videos, and perhaps reads another one's shards."""
+    others = sorted(str(shards.parent) for shards in results.parent.glob("*/shards"))
+    hint = "run the extraction first"
+    if others:
+        hint += f"; if it has `based_on` or `shards_of`, give the folder that has them: {', '.join(others)}"
+    return ShardError(f"{results} has no shards", hint)

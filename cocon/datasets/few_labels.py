@@ -4,7 +4,7 @@ A draw depends only on the seed, the split and its labelled training videos. So 
 protocols learn from the same videos, and a larger draw contains every smaller one.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -44,6 +44,17 @@ def with_labels(videos: Sequence[Video], name: str, labels: str, seed: int) -> t
         rows.append(replace(row, label="") if is_hidden else row)
     train = {video: label for video, label in split.train.items() if video in drawn}
     return rows, replace(split, train=train)
+
+
+def labels_if_fewer(videos: Sequence[Video], splits: Sequence[str], labels: str) -> tuple[int, int] | None:
+    """Return the least and the most labels of a class, if any has fewer than a number of ``labels``."""
+    trained = [
+        (split, video.label) for video in videos for split in splits if video.splits.get(split) == TRAIN
+    ]
+    sizes = Counter(pair for pair in trained if pair[1]).values()
+    if not labels.isdecimal() or not sizes or min(sizes) >= int(labels):
+        return None
+    return min(sizes), min(max(sizes), int(labels))
 
 
 def _count(labels: str, available: int) -> int:

@@ -12,6 +12,8 @@ from pathlib import Path
 from statistics import mean
 from typing import Any
 
+import numpy as np
+
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
 from cocon.evaluation.ablation_trainings import TrainingCurve
@@ -40,6 +42,9 @@ FIRST_VARIANT = "first_variant"
 REFERENCES = (FIRST_VARIANT, "random", "cmc", "cpc", "cocon")
 """The references of an ablation that names none; every row is compared with those that are present."""
 
+#: In :attr:`AblationCell.hits`, a video without scores.
+UNTESTED = "-"
+
 _Key = tuple[str, str, str]
 _FLAT = ("difference", "low", "high", "p", "clear")
 
@@ -49,13 +54,13 @@ class AblationCell:
     """One figure over all seeds and splits.
 
     Attributes:
-        measure: a protocol, whose figures are accuracies in [0, 1]; :data:`AGREEMENT`, numbers of classes;
-            :data:`NEAR`, shares; or :data:`COSINE`.
+        measure: a protocol or its R@k, as in ``retrieval R@5``, whose figures are accuracies in [0, 1];
+            :data:`AGREEMENT`, numbers of classes; :data:`NEAR`, shares; or :data:`COSINE`.
         pretraining: what the encoders were trained with.
         view: a view or the ensemble.
         mean: mean over the seeds of the mean over the splits.
         sd: standard deviation over the seeds, of a sample; None of a single seed.
-        chance: the figure of guessing; for a cosine, that of videos of different classes.
+        chance: the figure of guessing; for a cosine, that of videos of different classes. R@k has none.
         seeds: the seeds.
         splits: the splits.
         sd_splits: standard deviation over the splits of the means over the seeds; None of a single split.
@@ -66,6 +71,8 @@ class AblationCell:
         groups: the number of groups that the interval rests on.
         left_out: further test videos of these splits, which do not count because the training has seen them.
         paper_convention: the mean over all splits, if the test videos of some were pretrained on.
+        hits: for each split of :attr:`AblationResult.tested`, a digit per video: with how many seeds it was
+            right. So rows of different ablations can be paired.
     """
 
     measure: str
@@ -73,7 +80,7 @@ class AblationCell:
     view: str
     mean: float
     sd: float | None
-    chance: float
+    chance: float | None
     seeds: tuple[int, ...]
     splits: tuple[str, ...] = ("1",)
     sd_splits: float | None = None
@@ -84,6 +91,22 @@ class AblationCell:
     groups: int | None = None
     left_out: int = 0
     paper_convention: float | None = None
+    hits: tuple[str, ...] = ()
+
+    @property
+    def is_accuracy(self) -> bool:
+        """Whether it is the result of a protocol."""
+        return self.measure not in (AGREEMENT, NEAR, COSINE)
+
+    @property
+    def protocol(self) -> str:
+        """The protocol of an accuracy."""
+        return self.measure.partition(" R@")[0]
+
+    @property
+    def nearest(self) -> int:
+        """The k of R@k; 1 for any other figure."""
+        return int(self.measure.partition(" R@")[2] or 1)
 
     @property
     def row_name(self) -> str:
@@ -103,6 +126,9 @@ class AblationResult:
     ``warnings`` are of few test groups, and of its trainings. ``settings`` are the configuration that it was
     made with, and ``versions`` those of the program and its packages when the table was written.
     ``variants`` has the swept values by key for each variant's label, and ``trainings`` the logs' curves.
+    ``tested`` has the group of each test video by split, ``titles`` the title of each pretraining, and
+    ``setting`` what decides whether a published figure is comparable. ``fewer_labels`` has the least and the
+    most labels of a class, for each swept number of labels that some class does not have.
     """
 
     cells: list[AblationCell]
@@ -116,6 +142,21 @@ class AblationResult:
     left_out: dict[str, list[str]] = field(default_factory=dict)
     variants: dict[str, dict[str, str]] = field(default_factory=dict)
     trainings: list[TrainingCurve] = field(default_factory=list)
+    tested: dict[str, dict[str, str]] = field(default_factory=dict)
+    titles: dict[str, str] = field(default_factory=dict)
+    setting: dict[str, Any] = field(default_factory=dict)
+    fewer_labels: dict[str, tuple[int, int]] = field(default_factory=dict)
+
+    def hits_of(self, cell: AblationCell) -> Hits:
+        """Return the share of the seeds that were right on each video; nothing if that was not kept."""
+        hits = {}
+        for (split, videos), digits in zip(self.tested.items(), cell.hits, strict=False):
+            counts = {video: digit for video, digit in zip(videos, digits, strict=True) if digit != UNTESTED}
+            hits[split] = {
+                video: np.array([(ord(digit) - ord("0")) / len(cell.seeds)])
+                for video, digit in counts.items()
+            }
+        return hits
 
 
 @dataclass(frozen=True)
@@ -125,7 +166,7 @@ class _Value:
     seed: int
     split: str
     figure: float
-    chance: float
+    chance: float | None
     n: int = 0
     left_out: int = 0
 
@@ -164,9 +205,10 @@ def gather(
     figures: dict[_Key, list[_Value]] = defaultdict(list)
     for result in results.values():
         task = result.task
-        figures[task.protocol, task.pretraining, task.view].append(
-            _Value(task.seed, task.split, result.top1, result.chance, result.n, result.left_out or 0)
-        )
+        for measure, nearest in measures_of(result).items():
+            figure, chance = (result.top1, result.chance) if nearest == 1 else (result.recall[nearest], None)
+            value = _Value(task.seed, task.split, figure, chance, result.n, result.left_out or 0)
+            figures[measure, task.pretraining, task.view].append(value)
     relation_rows = sorted(
         (_read(path, "relations", "pretraining", "seed", "agreeing", "chance") for path in relations),
         key=lambda row: (*rank("pretraining", row["pretraining"]), row["seed"]),
@@ -181,7 +223,39 @@ def gather(
     cells = [_compared(cell, hits, groups, references) for cell in cells] + _neighbour_cells(neighbours, seen)
     frame_sizes = [FrameSize(**_read(path, "sizes", "sizes", "top1")) for path in sizes]
     rows = [result.row() for result in results.values()]
-    return AblationResult(cells, rows, relation_rows, frame_sizes, seen, left_out=gate.as_lists())
+    ablation = AblationResult(cells, rows, relation_rows, frame_sizes, seen, left_out=gate.as_lists())
+    return with_hits(
+        ablation, [hits.get((cell.measure, cell.pretraining, cell.view)) for cell in cells], groups
+    )
+
+
+def measures_of(result: Result) -> dict[str, int]:
+    """Return the names of a row's accuracies, each with the k of its R@k."""
+    protocol = result.task.protocol
+    return {protocol: 1} | {f"{protocol} R@{nearest}": nearest for nearest in result.recall if nearest > 1}
+
+
+def with_hits(
+    ablation: AblationResult, hits: Sequence[Hits | None], groups: Mapping[str, str]
+) -> AblationResult:
+    """Return an ablation that keeps the hits of each of its cells, and the groups of their videos."""
+    videos: dict[str, set[str]] = defaultdict(set)
+    for of_cell in filter(None, hits):
+        for split, of_split in of_cell.items():
+            videos[split].update(of_split)
+    tested = {
+        split: {video: groups.get(video, "") for video in sorted(videos[split])} for split in in_order(videos)
+    }
+
+    def digits(of_split: Mapping[str, np.ndarray], split: str) -> str:
+        counts = {video: chr(ord("0") + int(by_seed.sum())) for video, by_seed in of_split.items()}
+        return "".join(counts.get(video, UNTESTED) for video in tested[split])
+
+    cells = [
+        replace(cell, hits=tuple(digits(of_cell[split], split) for split in tested)) if of_cell else cell
+        for cell, of_cell in zip(ablation.cells, hits, strict=True)
+    ]
+    return replace(ablation, cells=cells, tested=tested)
 
 
 def _read(path: Path, command: str, *entries: str) -> dict[str, Any]:
@@ -215,13 +289,14 @@ def _cell(measure: str, pretraining: str, view: str, values: Sequence[_Value]) -
             f"{pretraining}/{view}, {measure} has no results for a split of some seed",
             "give the files of all splits with every seed",
         )
+    chances = [value.chance for value in values if value.chance is not None]
     return AblationCell(
         measure,
         pretraining,
         view,
         mean(seed_means),
         deviation(seed_means),
-        mean(value.chance for value in values),
+        mean(chances) if chances else None,
         tuple(sorted(by_seed)),
         splits,
         deviation(split_means),
@@ -258,9 +333,10 @@ def read_hits(
             log.warning("there are no scores %s: pairwise comparisons are left out", file.path)
             return {}, {}
         scores = file.read()
-        tested = scores["ids"].tolist(), hits_in(scores)
         groups |= groups_of(scores, groups)
-        hits_by_cell[task.protocol, task.pretraining, task.view][task.seed, task.split] = tested
+        for measure, nearest in measures_of(result).items():
+            tested = scores["ids"].tolist(), hits_in(scores, nearest)
+            hits_by_cell[measure, task.pretraining, task.view][task.seed, task.split] = tested
     return {key: hits_of(repetitions) for key, repetitions in hits_by_cell.items()}, groups
 
 
@@ -310,13 +386,13 @@ def references_in(cells: Iterable[AblationCell]) -> list[str]:
 def warnings_of_groups(cells: Iterable[AblationCell]) -> list[str]:
     """Return a warning if the intervals of some cells rest on one or two groups."""
     of_groups = (cell for cell in cells if cell.groups != cell.n)
-    warnings = (too_few_groups(cell.groups, what_is_tested(cell.measure)) for cell in of_groups)
+    warnings = (too_few_groups(cell.groups, what_is_tested(cell.protocol)) for cell in of_groups)
     return list(filter(None, dict.fromkeys(warnings)))
 
 
 def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     """Write everything to ``output``, and the cells as a table to ``csv``."""
-    placed_otherwise = ("interval", "comparisons", "groups")
+    placed_otherwise = ("interval", "comparisons", "groups", "hits")
     columns = [name for name in AblationCell.__dataclass_fields__ if name not in placed_otherwise]
     for optional in ("variant", "left_out", "paper_convention"):
         if all(getattr(cell, optional) in ("", 0, None) for cell in ablation.cells):

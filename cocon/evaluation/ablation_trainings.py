@@ -10,7 +10,7 @@ from statistics import mean, stdev
 
 from cocon.evaluation.accuracy_table import grouped, rank
 from cocon.evaluation.training_notes import notes_of_training, read_lines
-from cocon.registry.pretrainings import STAGE1
+from cocon.registry.pretrainings import STAGE1, TERMS
 from cocon.text.words import counted, listed
 
 LOSS = "loss"
@@ -32,8 +32,8 @@ class TrainingCurve:
 
     Attributes:
         training: the pretraining, and the swept values that set this training apart.
-        measure: :data:`LOSS`, :data:`VALIDATION_LOSS`, :data:`ACCURACY` or :data:`NEIGHBOURS`.
-        view: the view, or "" for the loss of all views together.
+        measure: :data:`LOSS`, :data:`VALIDATION_LOSS`, :data:`ACCURACY`, :data:`NEIGHBOURS`, or a term.
+        view: the view or the pair of views, or "" for the loss of all views together.
         steps: the steps of this stage before each point.
         means: the mean of the runs at each point.
         sds: their sample standard deviation; empty of a single run.
@@ -104,7 +104,7 @@ def _lines_in(log: Path) -> dict[tuple[str, str], _Points]:
             point = int(numbers["step"]), value
             if math.isfinite(value) and key in (LOSS, VALIDATION_LOSS):
                 lines[key, _view_of(log)][int(numbers["epoch"])] = point
-            elif math.isfinite(value) and measure in (ACCURACY, NEIGHBOURS) and view != "chance":
+            elif math.isfinite(value) and measure in (ACCURACY, NEIGHBOURS, *TERMS) and view != "chance":
                 lines[measure, view][int(numbers["epoch"])] = point
     return lines
 

@@ -240,13 +240,17 @@ def whole_table(cells: Sequence[PaperCell]) -> list[PaperCell]:
 
 def _comparable(setting: Setting) -> list[Published]:
     """Return the published fine-tuning figures in this setting whose method we implement."""
+    return [figure for figure in in_setting(setting, "finetune") if figure.model in OURS]
+
+
+def in_setting(setting: Setting, protocol: str) -> list[Published]:
+    """Return the published figures of a protocol that have this setting."""
     if setting.is_part:
         return []
     return [
         figure
-        for figure in published(setting.kind, "finetune")
-        if figure.model in OURS
-        and figure.network == setting.network
+        for figure in published(setting.kind, protocol)
+        if figure.network == setting.network
         and figure.pretrained_on in ("", source(setting.pretrained_on).title)
         and figure.views in (1, setting.views)
     ]

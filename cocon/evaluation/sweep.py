@@ -11,7 +11,9 @@ from cocon.evaluation.ablation import (
     AblationCell,
     AblationResult,
     gather,
+    measures_of,
     read_hits,
+    with_hits,
 )
 from cocon.evaluation.accuracy_table import rank
 from cocon.evaluation.gate import Gate
@@ -19,7 +21,7 @@ from cocon.evaluation.intervals import Hits
 from cocon.evaluation.paired import compare
 from cocon.evaluation.summary import read_results
 
-#: A variant's label, a protocol, a pretraining and a view.
+#: A variant's label, a measure, a pretraining and a view.
 _Place = tuple[str, str, str, str]
 
 
@@ -79,10 +81,11 @@ def gather_sweep(
         hits |= {(label, *key): value for key, value in its_hits.items()}
         tested_groups |= its_groups
         for path, result in results.items():
-            files[label, result.task.protocol, result.task.pretraining, result.task.view].add(path)
+            for measure in measures_of(result):
+                files[label, measure, result.task.pretraining, result.task.view].add(path)
 
     def compared(cell: AblationCell) -> AblationCell:
-        mine = (cell.variant, cell.measure, cell.pretraining, cell.view)
+        mine = _place_of(cell)
         differences = [
             compare(reference, hits[mine], hits[other], tested_groups, cell.seeds[0])
             for reference, other in _places_of(references, cell, [variant.label for variant in variants])
@@ -92,7 +95,12 @@ def gather_sweep(
 
     cells = sorted(map(compared, cells), key=lambda cell: rank("pretraining", cell.pretraining))
     values = {variant.label: dict(variant.values) for variant in variants}
-    return replace(ablation, cells=cells, rows=rows, relations=relations, variants=values)
+    ablation = replace(ablation, cells=cells, rows=rows, relations=relations, variants=values)
+    return with_hits(ablation, [hits.get(_place_of(cell)) for cell in cells], tested_groups)
+
+
+def _place_of(cell: AblationCell) -> _Place:
+    return cell.variant, cell.measure, cell.pretraining, cell.view
 
 
 def _places_of(

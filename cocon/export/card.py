@@ -132,7 +132,7 @@ or in Python `observed={{NAME: FOLDER}}`.{means}
 def _describe_method(name: str) -> str:
     """Describe a pretraining, with its loss and its source."""
     if name not in PRETRAININGS:
-        return "not known to this version"
+        return "defined by a plugin that was not loaded for this export"
     pretraining = PRETRAININGS[name]
     parts = [pretraining.description]
     if pretraining.terms:

@@ -37,6 +37,11 @@ COMMANDS = {
     "run": Command(
         "cocon.commands.run", DAILY_USE, "train on a folder of videos: writes a model and a report"
     ),
+    "status": Command("cocon.commands.status", DAILY_USE, "show how far a run is, and its results so far"),
+    "clean": Command(
+        "cocon.commands.clean", DAILY_USE, "show what takes the disk, and free what is not needed"
+    ),
+    "table": Command("cocon.commands.table", DAILY_USE, "write a paper's table of one or several ablations"),
     "data": Command(
         "cocon.commands.data", DATA_AND_HARDWARE, "download a public dataset, or check a dataset"
     ),
@@ -100,8 +105,9 @@ COMMANDS = {
     ),
     "curves": Command(
         "cocon.commands.curves",
-        WORKFLOW_STEPS,
-        "plot the curves of training runs, or those of an ablation",
+        DAILY_USE,
+        "draw a paper's figure of an ablation, or of some trainings",
+        slow_imports=("matplotlib.figure",),
     ),
     "audit": Command(
         "cocon.commands.audit",

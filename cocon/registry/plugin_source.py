@@ -18,14 +18,17 @@ _OUR_PACKAGES = {"cocon", "view_extractors"}
 
 
 @cache
-def sources_of(part: Part) -> list[str]:
-    """Return the statements of a plugin that a part needs, and the text of the plugin's other files."""
+def sources_of(part: Part, *, all_constants: bool = True) -> list[str]:
+    """Return the statements of a plugin that a part needs, and the text of the plugin's other files.
+
+    Without ``all_constants``, a statement such as ``MARGIN = 0.2`` counts only if the part uses its name.
+    """
     origin = part.origin
     if not origin.file.is_file():  # it was defined in a notebook
         return []
     text = _read(origin.file)
     lines = text.split("\n")
-    statements = _needed(ast.parse(text).body, origin)
+    statements = _needed(ast.parse(text).body, origin, all_constants)
     sources = ["".join(f"{lines[number - 1]}\n" for number in _lines(statement)) for statement in statements]
     return sources + [_read(file) for file in sorted(_other_files(origin))]
 
@@ -37,24 +40,28 @@ def modules_beside(plugin: Path) -> list[Path]:
     return sorted(module.relative_to(file.parent) for module in modules if module.is_relative_to(file.parent))
 
 
-def _needed(statements: list[ast.stmt], origin: Origin) -> list[ast.stmt]:
+def _needed(statements: list[ast.stmt], origin: Origin, all_constants: bool) -> list[ast.stmt]:
     """Leave out the registrations of other parts, and the definitions and imports that nothing else uses."""
     registrations = {part.origin.line for part in PARTS.values() if part.origin.file == origin.file}
+    defined = {statement: _defined(statement, all_constants) for statement in statements}
     needed = set()
     for statement in statements:
-        is_optional = _defined(statement) or registrations.intersection(_lines(statement))
+        is_optional = defined[statement] or registrations.intersection(_lines(statement))
         if origin.line in _lines(statement) or not is_optional:
             needed.add(statement)
     while True:
         names = {node.id for node in _walk(needed) if isinstance(node, ast.Name)} | {"*"}
-        used = {statement for statement in statements if _defined(statement) & names}
+        used = {statement for statement in statements if defined[statement] & names}
         if used <= needed:
             return [statement for statement in statements if statement in needed]
         needed |= used
 
 
-def _defined(statement: ast.stmt) -> set[str]:
-    """Return the names that a definition or an import binds; none for other statements."""
+def _defined(statement: ast.stmt, all_constants: bool) -> set[str]:
+    """Return the names that a statement binds, if it matters only to the code that uses them."""
+    match statement:
+        case ast.Assign(targets=[ast.Name(name)]) | ast.AnnAssign(target=ast.Name(name)) if not all_constants:
+            return {name}
     if isinstance(statement, ast.Import | ast.ImportFrom):
         return {alias.asname or alias.name.partition(".")[0] for alias in statement.names}
     return {statement.name} if isinstance(statement, _DEFINITIONS) else set()

@@ -1,32 +1,33 @@
 """The figures of an ablation: the accuracy over a swept number, and the curves of its trainings."""
 
-from collections.abc import Sequence
-from dataclasses import replace
-
-from markupsafe import Markup
+from collections.abc import Iterator, Sequence
 
 from cocon.config.schema.config import SWEPT_LABELS
 from cocon.config.sweeps import numeric_key, short_key
 from cocon.errors import ConfigError
-from cocon.evaluation.ablation import AblationCell, AblationResult
-from cocon.evaluation.ablation_tables import means_of, setting_of
+from cocon.evaluation.ablation import AblationResult
 from cocon.evaluation.ablation_trainings import ACCURACY, LOSS, NEIGHBOURS, VALIDATION_LOSS, TrainingCurve
-from cocon.evaluation.accuracy_table import grouped, heading, ordered
-from cocon.registry.views import ENSEMBLES
-from cocon.report.charts import Axes, Scale, Series
-from cocon.report.panel_figure import Panel, figure
-from cocon.report.style import numbered_look
-
-#: The title, the scale and the measures of each chart of a training.
-_CHARTS: tuple[tuple[str, Scale, tuple[str, ...]], ...] = (
-    ("loss", "number", (LOSS, VALIDATION_LOSS)),
-    ("positive ranked first", "percent", (ACCURACY,)),
-    ("same class among the 5 nearest", "percent", (NEIGHBOURS,)),
+from cocon.evaluation.accuracy_table import grouped, ordered
+from cocon.evaluation.paper_table.caption import setting_of
+from cocon.evaluation.paper_table.figures import (
+    Figure,
+    as_title,
+    figures_of,
+    title_of_pretraining,
+    title_of_protocol,
+    title_of_view,
 )
+from cocon.evaluation.paper_table.layout import labels_shown
+from cocon.registry.pretrainings import TERMS
+from cocon.registry.views import ENSEMBLES
+from cocon.report.paper_figure import Charts, Line, Panel
+
+#: The titles of the usual charts of a training. Each term of its loss has a further one.
+_TITLES = {LOSS: "loss", ACCURACY: "positive first (%)", NEIGHBOURS: "same class near (%)"}
 
 
-def sweep_figure(ablation: AblationResult, protocol: str) -> Markup:
-    """Draw a protocol's accuracy over the swept number: a panel per view, and a line per pretraining.
+def sweep_charts(ablation: AblationResult, protocol: str) -> Charts:
+    """Return a protocol's accuracy over the swept number: a panel per view, and a line per pretraining.
 
     Each value of a further swept key has lines of its own.
 
@@ -36,75 +37,84 @@ def sweep_figure(ablation: AblationResult, protocol: str) -> Markup:
     variants = ablation.variants
     swept = {key: [values[key] for values in variants.values()] for key in next(iter(variants.values()), {})}
     key = numeric_key(swept)
-    cells = [cell for cell in ablation.cells if cell.measure == protocol]
+    figures = [figure for figure in figures_of([ablation]) if figure.cell.measure == protocol]
     if not key:
         raise ConfigError(
             "this ablation sweeps no number to draw a curve over", "draw its figure named training"
         )
-    if not cells:
+    if not figures:
         raise ConfigError(
             f"this ablation has no protocol '{protocol}'", "name one of its protocols, or training"
         )
-    ticks = list(dict.fromkeys(swept[key]))
+    values = list(dict.fromkeys(swept[key]))
     if key != SWEPT_LABELS:  # counts and shares of labels have no common order
-        ticks.sort(key=float)
+        values.sort(key=float)
 
-    def name_of(cell: AblationCell) -> str:
-        others = [
-            f"{short_key(other)}={text}" for other, text in variants[cell.variant].items() if other != key
-        ]
-        return " ".join([cell.pretraining, *others])
+    def name_of(figure: Figure) -> str:
+        others = [f"{short_key(other)}={text}" for other, text in figure.method.swept if other != key]
+        return " ".join([figure.method.title, *others])
 
-    def place_of(cell: AblationCell) -> int:
-        return ticks.index(variants[cell.variant][key])
+    def place_of(figure: Figure) -> int:
+        return values.index(dict(figure.method.swept)[key])
 
-    legend = {}
-    for number, name in enumerate(dict.fromkeys(map(name_of, cells))):
-        style, shape = numbered_look(number)
-        legend[name] = Series(name, (), (), style, marker=shape)
-    by_view: dict[str, list[Series]] = {}
-    for view in sorted(
-        ordered("view", (cell.view for cell in cells)), key=lambda view: view not in ENSEMBLES
-    ):
-        of_view = sorted((cell for cell in cells if cell.view == view), key=place_of)
-        by_view[view] = [
-            _accuracies(legend[name], points, list(map(place_of, points)))
+    panels = []
+    views = ordered("view", (figure.column.view for figure in figures))
+    for view in sorted(views, key=lambda view: view not in ENSEMBLES):
+        of_view = sorted((figure for figure in figures if figure.column.view == view), key=place_of)
+        lines = [
+            _accuracies(name, points, list(map(place_of, points)))
             for name, points in grouped(of_view, name_of).items()
         ]
-    chance = cells[0].chance
-    axes = Axes([line for lines in by_view.values() for line in lines], "percent", "", [chance], names=ticks)
-    return figure(
-        heading(protocol),
-        f"{setting_of(ablation)} Points: {means_of(cells[0])}. Dotted: chance.".strip(),
-        [Panel(view, lines, axes, chance) for view, lines in by_view.items()],
-        x_title="training labels per class" if key == SWEPT_LABELS else key,
-        legend=list(legend.values()),
+        first = of_view[0]
+        panels.append(Panel(title_of_view(view), lines, first.column_words, chance=first.cell.chance))
+    column = figures[0].column
+    is_of_labels = key == SWEPT_LABELS
+    shown = {figure.method.labels: labels_shown(figure) for figure in figures} if is_of_labels else {}
+    tested = f" on {column.dataset}" if column.dataset else ""
+    return Charts(
+        panels,
+        f"{title_of_protocol(column.protocol)}{tested}. {setting_of(figures)} Dotted: chance.",
+        x_title="Training labels per class"
+        if is_of_labels
+        else as_title(key.rpartition(".")[2]).capitalize(),
+        y_title=f"{column.measure[:1].upper()}{column.measure[1:]} (%)",
+        ticks=[shown.get(value, value) for value in values],
     )
 
 
-def _accuracies(look: Series, cells: Sequence[AblationCell], places: Sequence[int]) -> Series:
-    """Return the line through some cells. It has no name of its own, since the legend has it."""
+def _accuracies(name: str, figures: Sequence[Figure], places: Sequence[int]) -> Line:
+    cells = [figure.cell for figure in figures]
     around = [cell.deviation for cell in cells if cell.deviation is not None]
-    return replace(look, name="", x=places, y=[cell.mean for cell in cells], around=around)
+    return Line(name, places, [cell.mean for cell in cells], around)
 
 
-def training_figure(ablation: AblationResult) -> Markup:
-    """Draw the loss of each training and what else its logs have measured, each over axes of its own."""
+def training_charts(ablation: AblationResult) -> Charts:
+    """Return the loss of each training, its terms, and what else its logs have measured."""
     curves = ablation.trainings
-    views = ordered("view", (curve.view for curve in curves if curve.view))
-    panels = []
-    for training, its_curves in grouped(curves, lambda curve: curve.training).items():
-        for title, scale, measures in _CHARTS:
-            lines = [_line(curve, views) for curve in its_curves if curve.measure in measures]
-            if lines:
-                panels.append(Panel(f"{training}: {title}", lines, Axes(lines, scale, "")))
-    return figure("Training curves", _about(curves), panels, x_title="step")
+    by_training = grouped(curves, lambda curve: curve.training)
+    panels = [panel for name in by_training for panel in _panels_of(name, by_training[name], ablation)]
+    return Charts(panels, _about(curves), x_title="Step")
 
 
-def _line(curve: TrainingCurve, views: Sequence[str]) -> Series:
-    style = numbered_look(views.index(curve.view))[0] if curve.view else "of-ink"
-    is_validation = curve.measure == VALIDATION_LOSS
-    return Series(curve.view, curve.steps, curve.means, style, dashed=is_validation, around=curve.sds)
+def _panels_of(training: str, curves: Sequence[TrainingCurve], ablation: AblationResult) -> Iterator[Panel]:
+    pretraining, *values = training.split()
+    name = " ".join([title_of_pretraining(pretraining, ablation.titles), *values])
+    by_measure = grouped(curves, lambda curve: LOSS if curve.measure == VALIDATION_LOSS else curve.measure)
+    for measure in [*filter(by_measure.__contains__, _TITLES), *sorted(by_measure.keys() - _TITLES.keys())]:
+        lines = [
+            Line(curve.view, curve.steps, curve.means, curve.sds, is_dashed=curve.measure == VALIDATION_LOSS)
+            for curve in by_measure[measure]
+        ]
+        title = _TITLES.get(measure) or (TERMS[measure].title if measure in TERMS else f"L_{measure}")
+        # The term cpc must not be taken for the pretraining of that name.
+        word = measure if measure in _TITLES else f"L_{measure}"
+        yield Panel(
+            f"{name}: {title}",
+            lines,
+            frozenset([pretraining, *values, word]),
+            is_percent=measure in (ACCURACY, NEIGHBOURS),
+            is_usual=measure in _TITLES,
+        )
 
 
 def _about(curves: Sequence[TrainingCurve]) -> str:

@@ -1,4 +1,4 @@
-"""Line charts and shaded matrices as SVG; colours come from the style sheet of the page or figure."""
+"""Line charts and shaded matrices as SVG; colours come from the style sheet of the page."""
 
 import json
 import math
@@ -19,7 +19,6 @@ _LEFT = 42.0
 _TOP = 8.0
 _BOTTOM = HEIGHT - 26
 _LABEL_HEIGHT = 13.0
-_MARKS_APART = 45.0
 _FARTHEST = 1e12  # the largest epoch that is drawn
 _SAME = 1e-9  # values that differ by less, relatively, are drawn as one
 HUGE = 1e100
@@ -57,8 +56,6 @@ class Series:
         x, y: its points.
         style: the class that sets its colour.
         dashed: whether it is drawn only for comparison.
-        around: half of the width of a band around it, at each point; empty: there is none.
-        marker: path of the marks on some of its points; empty: there are none.
         compares: what a dashed line shows, for its tooltip.
     """
 
@@ -67,27 +64,16 @@ class Series:
     y: Sequence[float]
     style: str
     dashed: bool = False
-    around: Sequence[float] = ()
-    marker: str = ""
     compares: str = "validation"
-
-    @property
-    def edges(self) -> list[tuple[float, float]]:
-        """Lower and upper edge of the band at each point; without one, the point twice."""
-        return [
-            (y - half, y + half) for y, half in zip(self.y, self.around or [0.0] * len(self.y), strict=True)
-        ]
 
 
 class Axes:
-    """The axes of one or several charts, which show all points and bands of some lines.
+    """The axes of a chart, which show all points of its lines.
 
     Args:
         series: at least one line.
         scale: of y.
         x_label: what x counts.
-        also: more values of y to show.
-        names: if x takes only a few values, their names; x is then 0, 1, 2 and so on.
 
     Attributes:
         x: the smallest and the largest x.
@@ -95,20 +81,12 @@ class Axes:
         right: where x ends, in the units of the drawing.
     """
 
-    def __init__(
-        self,
-        series: Sequence[Series],
-        scale: Scale,
-        x_label: str,
-        also: Sequence[float] = (),
-        names: Sequence[str] = (),
-    ) -> None:
+    def __init__(self, series: Sequence[Series], scale: Scale, x_label: str) -> None:
         self.scale = scale
         self.x_label = x_label
         xs = [x for line in series for x in line.x]
-        ys = [*also, *(edge for line in series for pair in line.edges for edge in pair)]
-        self.names = names
-        self.x = (-0.25, len(names) - 0.75) if names else (min(xs), max(max(xs), min(xs) + 1))
+        ys = [y for line in series for y in line.y]
+        self.x = (min(xs), max(max(xs), min(xs) + 1))
         self.y = _log_ticks(min(ys), max(ys)) if scale == "log" else ticks(min(ys), max(ys))
         at_right = [x_label, *(line.name for line in series if not line.dashed)]
         self.right = WIDTH - 16 - 6.4 * max(map(len, at_right))
@@ -166,27 +144,9 @@ def line_chart(series: Sequence[Series], scale: Scale = "number") -> Markup:
     hover = {"x": [*axes.x, _LEFT, axes.right], "series": [_tip(line, scale) for line in series]}
     names = ", ".join(line.name for line in series if not line.dashed)
     cursor = element("line", "cursor", y1=_TOP, y2=_BOTTOM, visibility="hidden")
-    parts = [plot(series, axes), cursor]
+    labels = _end_labels([line for line in series if line.name and not line.dashed], axes)
+    parts = [*_grid(axes), *(_line(line, axes) for line in series), *labels, cursor]
     return svg("chart", f"0 0 {WIDTH} {HEIGHT}", names, parts, data_chart=json.dumps(hover))
-
-
-def plot(series: Sequence[Series], axes: Axes, chance: float | None = None) -> Markup:
-    """Return the grid, lines and labels of a chart of :data:`WIDTH` by :data:`HEIGHT`.
-
-    Args:
-        series: lines whose points are all finite.
-        axes: show all points of the lines.
-        chance: position of a dotted line; None: no line.
-    """
-    parts = _grid(axes)
-    if chance is not None:
-        y = axes.y_at(chance)
-        parts.append(element("line", "chance", x1=_LEFT, x2=axes.right, y1=y, y2=y))
-    parts += [_band_around(line, axes) for line in series if line.around]
-    parts += [_line(line, axes) for line in series]
-    parts += [_marks(line, axes) for line in series if line.marker]
-    parts += _end_labels([line for line in series if line.name and not line.dashed], axes)
-    return Markup().join(parts)
 
 
 def _finite(line: Series, scale: Scale) -> Series:
@@ -214,35 +174,14 @@ def _grid(axes: Axes) -> list[Markup]:
     low, high = axes.x
     below = _BOTTOM + 16
     inside = [value for value in ticks(low, high, 5) if low <= value <= high and value == int(value)]
-    places = range(len(axes.names)) if axes.names else inside
-    for value, name in zip(places, axes.names or [f"{value:g}" for value in inside], strict=True):
-        parts.append(element("text", "tick", name, x=axes.x_at(value), y=below, text_anchor="middle"))
+    for value in inside:
+        parts.append(element("text", "tick", f"{value:g}", x=axes.x_at(value), y=below, text_anchor="middle"))
     after = axes.right + max(12.0, 4 + 4 * len(f"{max(inside, default=0):g}"))
     return [*parts, element("text", "tick", axes.x_label, x=after, y=below, text_anchor="start")]
 
 
 def _points(xs: Sequence[float], ys: Sequence[float], axes: Axes) -> str:
     return " ".join(f"{axes.x_at(x):.1f},{axes.y_at(y):.1f}" for x, y in zip(xs, ys, strict=True))
-
-
-def _band_around(line: Series, axes: Axes) -> Markup:
-    lower, upper = zip(*line.edges, strict=True)
-    points = _points([*line.x, *reversed(line.x)], [*upper, *reversed(lower)], axes)
-    return element("polygon", f"band {line.style}", points=points)
-
-
-def _marks(line: Series, axes: Axes) -> Markup:
-    """Return marks on the last point of a line, and on well-spaced points before it."""
-    places: list[tuple[float, float]] = []
-    for x, y in zip(map(axes.x_at, reversed(line.x)), map(axes.y_at, reversed(line.y)), strict=True):
-        if not places or places[-1][0] - x >= _MARKS_APART:
-            places.append((x, y))
-    return Markup().join(marker(line.marker, x, y, f"mark {line.style}") for x, y in places)
-
-
-def marker(path: str, x: float, y: float, classes: str = "") -> Markup:
-    """Return a mark at (x, y); ``path`` is its shape around the origin."""
-    return element("path", classes, d=path, transform=f"translate({x:.1f} {y:.1f})")
 
 
 def _line(line: Series, axes: Axes) -> Markup:

@@ -5,25 +5,18 @@ Read from the logs: ``neighbours/<view>`` of the probe (:mod:`cocon.training.pro
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from statistics import mean, stdev
 
-from markupsafe import Markup
-
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.accuracy_table import grouped, ordered, rank
+from cocon.evaluation.paper_table.figures import title_of_pretraining, title_of_view
 from cocon.evaluation.training_notes import read_lines
-from cocon.files import write_text
 from cocon.files.checked import number, reading
 from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
-from cocon.report import panel_figure
-from cocon.report.charts import Axes, Series
-from cocon.report.panel_figure import Panel
-from cocon.report.pictures import spaced
-from cocon.report.style import colour_of, mark_of
-from cocon.text.terminal import printable
+from cocon.report.paper_figure import Charts, Line, Panel
 
 _MEASURE = "neighbours/"
 _CHANCE = "chance"
@@ -145,24 +138,8 @@ def _mean(pretraining: str, view: str, runs: Sequence[Mapping[int, tuple[int, fl
     return Curve(pretraining, view, steps, [mean(values) for values in shares], sds, len(runs))
 
 
-_TITLE = "Same class among the 5 nearest videos"
-_SHOWN = 40  # points of a line, so that the file stays small
-
-
-def write_figure(path: Path, logs: Iterable[Path]) -> list[Curve]:
-    """Draw the figure of some logs as SVG, and return its curves.
-
-    Raises:
-        CoConError: as :func:`read_log` and :func:`curves_of`.
-    """
-    read = [read_log(log) for log in dict.fromkeys(logs)]
-    curves = curves_of(read)
-    write_text(path, figure(curves, read) + "\n")
-    return curves
-
-
-def figure(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Markup:
-    """Draw a panel for each view with a line for each pretraining, all over the same axes.
+def charts_of(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Charts:
+    """Return a panel for each view with a line for each pretraining.
 
     Args:
         curves: what is drawn.
@@ -170,12 +147,14 @@ def figure(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Markup:
     """
     chances = [chance for log in logs for chance in log.chance]
     chance = mean(chances) if chances else None
-    panels = []
-    if curves:
-        axes = Axes(list(map(_series, curves)), "percent", "step", [chance] if chance else [])
-        for view, of_view in grouped(curves, lambda curve: curve.view).items():
-            panels.append(Panel(view, list(map(_series, of_view)), axes, chance))
-    return panel_figure.figure(_TITLE, _about(curves, chance), panels, notes=_unmeasured(logs))
+    panels = [
+        Panel(title_of_view(view), list(map(_line, of_view)), frozenset([view]), chance=chance)
+        for view, of_view in grouped(curves, lambda curve: curve.view).items()
+    ]
+    caption = "; ".join(
+        [f"Same class among the 5 nearest videos: {_about(curves, chance)}", *_unmeasured(logs)]
+    )
+    return Charts(panels, f"{caption}.", x_title="Step", y_title="Same class (%)")
 
 
 def _unmeasured(logs: Sequence[TrainingLog]) -> list[str]:
@@ -203,17 +182,8 @@ def _about(curves: Sequence[Curve], chance: float | None) -> str:
     else:
         counted = f"{runs[0]}" if len(runs) == 1 else f"{runs[0]} to {runs[-1]}"
         lines = f"means of {counted} runs, band: standard deviation"
-    if any(curve.pretraining == STAGE1 for curve in curves):
-        lines += "; grey: stage 1"
     return lines if chance is None else f"{lines}; dotted: chance, {100 * chance:.3g} %"
 
 
-def _series(curve: Curve) -> Series:
-    """Return the line of a curve; its first CSS class names the variable of its colour."""
-    mark, path = mark_of(curve.pretraining)
-    style = f"of-{colour_of(curve.pretraining)}"
-    if "hollow" in mark:
-        style += " hollow"
-    name = "" if curve.pretraining == STAGE1 else printable(curve.pretraining)
-    steps, means, sds = (spaced(values, _SHOWN) for values in (curve.steps, curve.means, curve.sds))
-    return Series(name, steps, means, style, around=sds, marker=path)
+def _line(curve: Curve) -> Line:
+    return Line(title_of_pretraining(curve.pretraining, {}), curve.steps, curve.means, curve.sds)

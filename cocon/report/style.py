@@ -1,6 +1,5 @@
 """Colours and marks of views and pretrainings, and the style sheet of reports."""
 
-import re
 from collections.abc import Sequence
 from itertools import combinations
 from pathlib import Path
@@ -42,11 +41,6 @@ def colour_of(pretraining: str) -> str:
     return f"class-{1 + others.index(pretraining) % _CLASSES}" if pretraining in others else "quiet"
 
 
-def numbered_look(number: int) -> tuple[str, str]:
-    """Return the CSS class and the path of the mark for a figure's first, second or further line."""
-    return f"of-class-{number % (_CLASSES + 1)}", _SHAPES[number % len(_SHAPES)]
-
-
 def line_style(name: str, views: Sequence[str]) -> str:
     """Return the CSS class of the line of a view or of a pair such as ``rgb-flow``, or else plain ink."""
     if name in views:
@@ -84,11 +78,6 @@ def style_sheet(views: Sequence[str] = ()) -> str:
         f"{asset('report.css')}:root {{ {light} }}\n"
         f"@media (prefers-color-scheme: dark) {{ :root {{ {dark} }} }}\n{classes}"
     )
-
-
-def light_colours() -> dict[str, str]:
-    """Return the variables of ``report.css`` on a light page, for viewers that support no variables."""
-    return dict(re.findall(r"--([\w-]+): ([^;]+);", asset("report.css").partition("}")[0]))
 
 
 def asset(name: str) -> str:

@@ -123,7 +123,16 @@ def _read(path: Path) -> tuple[dict[str, Tensor], str]:
             raise TypeError(f"its entry {others[0]} is not a tensor, and it has no state_dict or model")
         # DataParallel and torch.compile add these.
         tensors = {name.removeprefix("_orig_mod.").removeprefix("module."): x for name, x in state.items()}
-        return tensors, str(content.get("mode", ""))
+        return _without_common_prefix(tensors), str(content.get("mode", ""))
+
+
+def _without_common_prefix(tensors: dict[str, Tensor]) -> dict[str, Tensor]:
+    """Remove the names of the modules that wrap a whole network, as in ``model.backbone.stem.0.weight``."""
+    while len({name.partition(".")[0] for name in tensors}) == 1 and all("." in name for name in tensors):
+        if next(iter(tensors)).startswith("features."):  # S3D without its classifier
+            break
+        tensors = {name.partition(".")[2]: tensor for name, tensor in tensors.items()}
+    return tensors
 
 
 def _unpickled(path: Path) -> Any:

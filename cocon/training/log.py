@@ -98,6 +98,7 @@ class Reporter:
             parts.append(f"validation {row['validation/accuracy']:.0%}")
         if "data_seconds" in row:
             parts.append(f"data {row['data_seconds']:.1f} s, compute {row['compute_seconds']:.1f} s")
+            parts.append(f"{row['clips_per_second']:.1f} clips/s")
         self.say(", ".join(parts))
         if row["epoch"] and (accuracies := _beside_untrained(row)):
             self.say(as_news(row["epoch"], epochs, f"a linear probe reaches {', '.join(accuracies)}"))

@@ -1,4 +1,4 @@
-"""Fingerprints of the source code that trains encoders, by which a user's edit of it is noticed.
+"""Fingerprints of the source code that extracts views and trains encoders, by which an edit is noticed.
 
 Only fingerprints of the same release are compared. Between releases, :data:`cocon.versions.STAGES` says
 whether results differ, so an upgrade does not count as an edit.
@@ -7,7 +7,7 @@ whether results differ, so an upgrade does not count as an edit.
 import hashlib
 import logging
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -25,8 +25,11 @@ CodeVersion = dict[str, str]
 """The ``release``, and a fingerprint for folders such as ``cocon/losses``, for parts and for their files."""
 
 _ROOT = Path(__file__).resolve().parents[2]
-#: The modules of ``cocon/losses`` with our terms. Each has its term's name, but L_cmc is in ``infonce``.
-_MODULES_OF_TERMS = frozenset({"infonce", *(name for name, term in TERMS.items() if not term.part)})
+_OUR_FOLDERS = ("cocon/", "view_extractors/")
+#: The modules of our terms. Each has its term's name, but L_cmc is in ``infonce``.
+_MODULES_OF_TERMS = {name: f"cocon.losses.{name}" for name, term in TERMS.items() if not term.part}
+_MODULES_OF_TERMS["cmc"] = "cocon.losses.infonce"
+_IMPORT = re.compile(r"^ *from ([\w.]+) import (\([^)]*\)|.*)", re.MULTILINE)
 # Python's own parser is slower, and its trees differ between versions of Python.
 _COMMENT_OR_STRING = re.compile(
     r'''
@@ -66,11 +69,24 @@ def training_code(
         code |= plugin_code([method.part, *terms], [(loss or Loss()).added(part.name) for part in terms])
     for folder in ("cocon/data", "cocon/training"):
         code[folder] = _fingerprint_folder(folder)
-    if stage == "stage1":
-        code["cocon/losses"] = _fingerprint_folder("cocon/losses", _MODULES_OF_TERMS - {"cpc"})
-    elif stage == "stage2":
-        code["cocon/losses"] = _fingerprint_folder("cocon/losses")
+    if stage in ("stage1", "stage2"):
+        code["cocon/losses"] = _fingerprint_losses(preset or "cocon")
     return code
+
+
+def loss_fingerprint(preset: str) -> str:
+    """Return a fingerprint of the terms that a pretraining lists, and of the code of those from plugins."""
+    texts = []
+    for name in PRESETS[preset].terms:
+        part = TERMS[name].part
+        texts += [name, *(sources_of(part, all_constants=False) if part else ())]
+    return _fingerprint(texts)
+
+
+def extractor_code(modules: Mapping[str, Sequence[str]]) -> CodeVersion:
+    """Return the version of our code that computes some views, given the modules of each."""
+    code = {f"view_extractors/ ({view})": _fingerprint_extractor(*names) for view, names in modules.items()}
+    return {"release": __version__, **code}
 
 
 def plugin_code(parts: Iterable[Part | None], settings: object = None) -> CodeVersion:
@@ -108,7 +124,7 @@ def upgraded(recorded: Mapping[str, str], current: Mapping[str, str]) -> CodeVer
     former = {_without_file(name): value for name, value in recorded.items()}
     code = dict(current)
     for name, value in current.items():
-        if name != "release" and not name.startswith("cocon/"):
+        if name != "release" and not name.startswith(_OUR_FOLDERS):
             code[name] = former.get(_without_file(name), value)
     return code
 
@@ -142,14 +158,56 @@ def without_comments(source: str) -> str:
 
 @cache
 def _fingerprint_part(part: Part) -> str:
-    source = "\n".join(map(without_comments, sources_of(part)))
-    return hashlib.sha256(source.encode()).hexdigest()[:12]
+    return _fingerprint(sources_of(part))
 
 
 @cache
-def _fingerprint_folder(folder: str, skipped_modules: frozenset[str] = frozenset()) -> str:
-    digest = hashlib.sha256()
-    for path in sorted((_ROOT / folder).rglob("*.py")):
-        if path.stem.isidentifier() and path.stem not in skipped_modules:  # editors leave files like .#cpc.py
-            digest.update(without_comments(path.read_text(encoding="utf-8")).encode())
-    return digest.hexdigest()[:12]
+def _fingerprint_folder(folder: str) -> str:
+    return _fingerprint_files(_files_in(folder))
+
+
+@cache
+def _fingerprint_losses(preset: str) -> str:
+    """Return the fingerprint of ``cocon/losses`` without the terms that a pretraining does not compute."""
+    method = PRESETS[preset]
+    terms = _MODULES_OF_TERMS.keys() & {*method.terms, *method.optional_terms}
+    of_all_terms = set(map(_file_of, _MODULES_OF_TERMS.values()))
+    of_its_terms = _with_imports([_MODULES_OF_TERMS[name] for name in terms], "cocon.losses")
+    return _fingerprint_files(_files_in("cocon/losses") - of_all_terms | of_its_terms)
+
+
+@cache
+def _fingerprint_extractor(*modules: str) -> str:
+    return _fingerprint_files(_with_imports(modules, "view_extractors"))
+
+
+def _files_in(folder: str) -> set[Path]:
+    # Editors leave files like .#cpc.py.
+    return {path for path in (_ROOT / folder).rglob("*.py") if path.stem.isidentifier()}
+
+
+def _file_of(module: str) -> Path:
+    return _ROOT.joinpath(*module.split(".")).with_suffix(".py")
+
+
+def _with_imports(modules: Iterable[str], package: str) -> set[Path]:
+    """Return the files of some modules, and of all that these import from a package."""
+    files: set[Path] = set()
+    unread = list(modules)
+    while unread:
+        file = _file_of(unread.pop())
+        if file in files or not file.is_file():
+            continue
+        files.add(file)
+        for module, names in _IMPORT.findall(file.read_text(encoding="utf-8")):
+            if f"{module}.".startswith(f"{package}."):
+                unread += [module, *(f"{module}.{name}" for name in re.findall(r"\w+", names))]
+    return files
+
+
+def _fingerprint_files(files: Iterable[Path]) -> str:
+    return _fingerprint(path.read_text(encoding="utf-8") for path in sorted(files))
+
+
+def _fingerprint(sources: Iterable[str]) -> str:
+    return hashlib.sha256("\n".join(map(without_comments, sources)).encode()).hexdigest()[:12]

@@ -2,9 +2,10 @@
 
 import os
 from functools import cache
+from pathlib import Path
 
 from cocon.datasets.public.get import is_lacking
-from cocon.registry.pretrainings import PRESETS
+from cocon.registry.pretrainings import PRESETS, STAGE2_FOLDER
 from cocon.registry.views import MOVEMENT
 from cocon.wiring.session import Session
 from cocon.workflow.stages import evaluation, extraction, form_jobs, one_pass
@@ -21,6 +22,8 @@ def lost_videos(session: Session, dataset: str) -> list[str]:
 def damaged_encoder(session: Session, dataset: str, run: str, pretraining: str, view: str) -> list[str]:
     """Return the input that copies an encoder of stage 2 again, if its copy is damaged or missing."""
     copy = f"{session.project.paths.run(dataset, run)}pretrain/{pretraining}/{view}.safetensors"
+    if not session.workflow.touch and not Path(copy).with_name(STAGE2_FOLDER).exists():
+        return []  # that would take a training
     return session.repairs.marker(dataset, [copy], is_cheap=True)
 
 

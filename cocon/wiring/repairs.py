@@ -8,6 +8,7 @@ In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our d
 """
 
 import fnmatch
+import glob
 import os
 import shlex
 from collections.abc import Collection, Sequence
@@ -19,6 +20,7 @@ from snakemake.logging import logger
 from cocon.config.advised_commands import run_command
 from cocon.datasets.findings import named
 from cocon.errors import OutputError
+from cocon.registry.pretrainings import STAGE2_FOLDER
 from cocon.text.terminal import printable
 from cocon.wiring.reruns import MARKER, Reruns
 from cocon.workflow.jobs import Job
@@ -87,14 +89,24 @@ class Repairs:
         source = config.trained_on(dataset)
         for name in {dataset, source, config.owner_of_shards(dataset), config.owner_of_shards(source)}:
             for path in self._times.outputs_of(name):
-                is_missing = self._times.state_of(path) is State.MISSING
                 if (
-                    is_missing
+                    self._is_missed(path)
                     and not self._times.is_copy(path)
                     and is_costly(os.path.relpath(path, config.results))
                 ):
                     return True
         return False
+
+    def _is_missed(self, path: str) -> bool:
+        """Return whether an output is missing. Stage 2's folder is not, if its encoders lie beside it."""
+        if self._times.state_of(path) is not State.MISSING:
+            return False
+        folder, name = os.path.split(path)
+        if name != STAGE2_FOLDER:
+            return True
+        dataset = os.path.relpath(path, self._project.config.results).partition("/")[0]
+        copies = fnmatch.filter(self._times.outputs_of(dataset), f"{glob.escape(folder)}/*.safetensors")
+        return not copies or not all(map(os.path.exists, copies))
 
     def check(self) -> None:
         """Name the results that differ from their records, and that the plan does not rebuild.
@@ -104,12 +116,12 @@ class Repairs:
         """
         dag = self._workflow.dag
         inputs = {file for node in dag.needrun_jobs() for file in node.input}
-        missing = []
+        missing: list[str] = []
         for node in dag.jobs:
             for file in () if dag.needrun(node) else node.output:
                 state = None if file.is_storage else self._times.state_of(file)
                 if state is State.MISSING:
-                    missing.append(str(file))
+                    missing += filter(self._is_missed, [str(file)])
                 elif state and state is not State.INTACT:
                     self._name_difference(str(file), state, is_read=file in inputs)
         if missing:

@@ -180,7 +180,6 @@ class Reruns:
             self._refuse_unwanted_reruns(planned)
             check_extractions(self._project, [(job, self.starts_afresh(node, job)) for node, job in planned])
             self._explain_trainings(planned)
-        self._warn_of_edited_code()
 
     def _refuse_unwanted_reruns(self, planned: Iterable[tuple[Any, Job]]) -> None:
         """Stop if ``--rerun-triggers`` was given to keep the costly results that changed settings replace."""
@@ -214,21 +213,6 @@ class Reruns:
                 causes[job.title, words].update(files)
         for (title, words), files in sorted(causes.items()):
             self.say_once(f"{title}: {words} {named(sorted(files))}".strip())
-
-    def _warn_of_edited_code(self) -> None:
-        """Name the rules whose results stay, though their source code has changed."""
-        dag = self._workflow.dag
-        folders: set[str] = set()
-        rules_by_dataset = defaultdict(set)
-        for node, job in self.with_jobs(node for node in dag.jobs if not dag.needrun(node)):
-            if edited := self._records.edited_code(job):
-                folders.update(edited)
-                rules_by_dataset[job.dataset].add(node.rule.name)
-        for dataset, rules in sorted(rules_by_dataset.items()):
-            logger.warning(
-                f"results of {dataset} are from other code, since {' and '.join(sorted(folders))} changed\n"
-                f"  hint: `--forcerun {' '.join(sorted(rules))}` reruns them, and `--touch` accepts them"
-            )
 
     def before_jobs(self) -> None:
         """Mark forced jobs and their successors as pending, and drop their caches."""

@@ -32,9 +32,11 @@ from cocon.registry.parts import PARTS
 from cocon.text import messages
 from cocon.wiring import checked, cluster_jobs
 from cocon.wiring.downloads import Downloads
+from cocon.wiring.edited_code import EditedCode
 from cocon.wiring.execution import Execution, speed_up_local_jobs
 from cocon.wiring.finished import FinishedResults
 from cocon.wiring.forgotten_settings import ForgottenSettings
+from cocon.wiring.journal import Journal
 from cocon.wiring.kept_run import KeptRun
 from cocon.wiring.machine import Machine
 from cocon.wiring.metadata import Metadata
@@ -54,6 +56,7 @@ from cocon.workflow.project import Project
 from cocon.workflow.records import backups
 from cocon.workflow.setup.backend_choice import choose_backends
 from cocon.workflow.stages import extraction
+from cocon.workflow.stages.order import turn_of
 from cocon.workflow.stages.shared_paths import SharedPaths
 
 
@@ -112,6 +115,7 @@ class Session:
         self._kept_run = KeptRun(workflow, self.project, self.reruns, self.request)
         self._own_folders = OwnFolders(workflow, self.project, self.reruns, self._locks)
         self._execution = Execution(workflow)
+        self._journal = Journal(workflow, self.project, self.own_name)
         self._process_guard = ExitStack()
         self._earlier_rules = {rule.name for rule in workflow.rules}
         self._own_rules: set[str] = set()
@@ -188,6 +192,7 @@ class Session:
         self._forgotten_settings.check()
         self._own_folders.check()
         self.reruns.after_planning()
+        EditedCode(self.workflow, self.project.records, self.reruns).check()
         self._plan.check_settings(self.reruns.datasets)
         self.machine.prepare_conda()
         self._own_folders.after_planning(is_real_run=self.request.is_real_run)
@@ -226,6 +231,7 @@ class Session:
             self._execution.start(self._finished.has_finished, self.config.jobs.features.runtime_minutes)
             if not self.machine.is_cluster():
                 speed_up_local_jobs(self.workflow, self.config, self.own_name)
+            scheduler.take_turns(self.workflow, self._turn_of)
             scheduler.skip_jobs(self.workflow, self.repairs.skip)
             if self.config.shard_storage:
                 keep_bucket(self.storage, self.config.shard_storage)
@@ -236,7 +242,12 @@ class Session:
     def _prepare_and_schedule(self, schedule: Callable[[], bool]) -> bool:
         self._prepare_results()
         with TrainingNews(self.own_name):
-            return schedule()
+            return schedule() if self.workflow.touch else self._journal.keep(schedule)
+
+    def _turn_of(self, node: Any) -> int | None:
+        return (
+            turn_of(self.config, dict(node.wildcards.items())) if node.rule.name in self._own_rules else None
+        )
 
     def _prepare_results(self) -> None:
         """Guard the results of the planned jobs against an interruption."""
@@ -251,6 +262,7 @@ class Session:
         self._save_metadata()
         if not self.workflow.touch:
             self._kept_run.before_jobs()  # it copies the ledgers, which have only now been saved
+            self._journal.note_plan(awaits_download=self.downloads.are_pending)
 
     def _save_metadata(self) -> None:
         free_datasets = self._free_datasets()

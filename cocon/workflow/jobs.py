@@ -15,6 +15,8 @@ from cocon.training.source_code import CodeVersion
 GIVEN_ENCODERS = "given encoders"
 #: among the settings of a fine-tuning: a fingerprint of its training videos and their labels
 LABELLED_VIDEOS = "labelled videos"
+#: among the settings of a pretraining that a plugin has added: a fingerprint of the code of its terms
+PLUGIN_LOSS = "code of the loss"
 
 Inputs = Mapping[str, str | list[str]]
 IsForced = Callable[[Collection[str], Collection[str]], bool]

@@ -196,7 +196,9 @@ class Paths:
         return f"{self.run(dataset, run)}pretrain/taught/log.jsonl"
 
     def features(self, dataset: str, run: str, pretraining: str, view: str = "{view}") -> str:
-        """Return the file with the features of all clips in one view."""
+        """Return the file with the features of all clips in one view. No seed changes a checkpoint's."""
+        if view in self.config.datasets[dataset].checkpoints.get(pretraining, ()):
+            run = ""
         return f"{self.run(dataset, run)}features/{pretraining}/{view}.h5"
 
     def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:

@@ -67,7 +67,7 @@ def test_only_what_the_embedding_needs_is_exported(
         ("cocon", "CoCon: the method of the paper; each view with L_cpc, then L_cpc, L_sync, L_sim (Rai"),
         ("stage1", "Stage 1: every view by itself, dense predictive coding; L_cpc (Han"),
         ("random", "Random weights: not trained; randomly initialised weights, as a baseline\n"),
-        ("mine", "not known to this version\n"),
+        ("mine", "defined by a plugin that was not loaded for this export\n"),
     ],
 )
 def test_the_card_says_what_the_encoder_was_trained_with(

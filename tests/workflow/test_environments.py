@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from cocon.machine.gpu.builds import diagnose
-from cocon.machine.gpu.cards import Listing
+from cocon.machine.gpu.cards import Card
 from tests.conftest import RULE_FILES
 from tests.workflow.conftest import (
     REPOSITORY,
@@ -190,7 +190,7 @@ def test_an_environment_without_cuda_is_deleted_and_created_for_the_gpu(
 
     with monkeypatch.context() as in_environment:
         in_environment.setattr(sys, "prefix", str(torch_created_for("cpu").parents[1]))
-        _, hint = diagnose(Listing(name="RTX", driver="570.1", capability="8.9"), "2.10.0", None, "")
+        _, hint = diagnose(Card(name="RTX", driver="570.1", capability="8.9"), "2.10.0", None, "")
     ((folder, cuda),) = re.findall(r"delete (\S+), and run the same command again.* CUDA (\S+)", hint)
     shutil.rmtree(folder)
     assert torch_created_for("cuda").name == f"pytorch-2.10.0-{cuda}.json"

@@ -116,6 +116,28 @@ def is_lacking(settings: Any) -> bool:
     return (archive_folder(settings) / _UNFINISHED).exists() and not _has_all_videos(settings)
 
 
+def kept_archives(store: Path) -> Iterator[Path]:
+    """Yield the archives in a data set's folder of archives that we have downloaded and unpacked."""
+    if (store / _UNFINISHED).exists():
+        return
+    for path in sorted(store.rglob("*")):
+        if is_archive(path.name) and path.is_file():
+            receipt = _receipt(path)
+            if "files" in receipt and _is_downloaded(path, receipt):
+                yield path
+
+
+def unpacked_among(store: Path, videos: Iterable[Path]) -> list[Path]:
+    """Return those of some videos that we have written, according to a folder of archives."""
+    placer = _FilePlacer(store, lambda name: None)
+    return [video for video in videos if video.is_file() and not video.is_symlink() and placer.is_ours(video)]
+
+
+def _is_downloaded(archive: Path, receipt: dict[str, Any]) -> bool:
+    """A receipt outlasts its archive, in whose place a user may have put a copy."""
+    return bool(receipt["url"]) and receipt.get("modified") == archive.stat().st_mtime_ns
+
+
 def _is_empty(folder: Path) -> bool:
     return all(is_hidden(path.name) for path in folder.glob("*"))
 
@@ -227,8 +249,7 @@ def _unpack_part(part: Part, store: Path, folder: Path, placer: _FilePlacer, kee
             return receipt
     path, receipt = _obtain(part, store)
     _need_room(folder, path.stat().st_size, f"unpacking {path.name}")
-    # A receipt outlasts its archive, in whose place a user may have put a copy.
-    is_downloaded = bool(receipt["url"]) and receipt.get("modified") == path.stat().st_mtime_ns
+    is_downloaded = _is_downloaded(path, receipt)
     try:
         receipt["files"] = placer.take(path, PurePath(path.name))
     except UnreadableArchiveError as error:
@@ -339,7 +360,7 @@ class _FilePlacer:
     def remove_conflicts(self) -> None:
         """Delete unpacked files with a conflict, or the next run would keep them if their size fits."""
         for target in self.conflicts:
-            if self._taken[target].in_archive and self._is_ours(target):
+            if self._taken[target].in_archive and self.is_ours(target):
                 target.unlink()
 
     def is_elsewhere(self, path: Path) -> bool:
@@ -385,7 +406,7 @@ class _FilePlacer:
 
     def _put(self, target: Path, size: int, write: Callable[[Path], None]) -> None:
         """Write a file of so many bytes. A user's file in its place stays if it is equal, or is set aside."""
-        if not target.is_file() or self._is_ours(target):
+        if not target.is_file() or self.is_ours(target):
             self._note(target, size)
             write(target)
             return
@@ -401,7 +422,8 @@ class _FilePlacer:
         finally:
             incoming.unlink(missing_ok=True)
 
-    def _is_ours(self, target: Path) -> bool:
+    def is_ours(self, target: Path) -> bool:
+        """Return whether a file has the name and the size of one that we have written."""
         return _line_of(target, target.stat().st_size) in self._placed
 
     def _note(self, target: Path, size: int) -> None:

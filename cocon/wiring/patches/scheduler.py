@@ -1,7 +1,8 @@
 """Patches of Snakemake's scheduler."""
 
 import inspect
-from collections.abc import Callable, Collection
+import sys
+from collections.abc import Callable, Collection, Mapping
 from functools import cache, partial
 from typing import Any
 
@@ -11,6 +12,7 @@ from cocon.registry.rules import rule_named
 from cocon.wiring.patches import internal, optional, replace
 
 _STEP_SECONDS = 0.5
+_LIMITED = ("_cores", "gpu", "_nodes")
 #: Together, these stay below the 1 by which a rule is usually put before others.
 _GPU_PREFERENCE = 0.5
 _PREFERENCE_PER_TRAINING = 0.1
@@ -151,3 +153,76 @@ def reserve_for_gpu_jobs(workflow: Any) -> None:
         return selected
 
     replace(scheduler, "job_selector", select_for_gpus_first)
+
+
+def limits(workflow: Any) -> dict[str, float]:
+    """Return the cores, the GPUs and the places in a cluster's queue that a run has, if they are limited."""
+    with optional():
+        amounts = internal(workflow, "scheduler.global_resources")
+        return {name: amounts[name] for name in _LIMITED if 0 < amounts.get(name, 0) < sys.maxsize}
+    return {}
+
+
+def needs_of(job: Any) -> Mapping[str, float]:
+    """Return the resources that the scheduler counts for a job."""
+    with optional():
+        return dict(internal(job, "scheduler_resources"))
+    return {}
+
+
+@optional()
+def take_turns(workflow: Any, turn_of: Callable[[Any], int | None]) -> None:
+    """Start jobs by the turns of the results that they lead to, and leave room for those of earlier turns.
+
+    A priority only orders the jobs that are ready. Small jobs of a late turn would fill each gap on a GPU, so
+    that stage 2, which needs all of it, would wait until they are used up.
+
+    Args:
+        workflow: Snakemake's workflow.
+        turn_of: returns the turn of a job, from 0; None if it has none of its own.
+    """
+    scheduler = internal(workflow, "scheduler")
+    select = internal(scheduler, "job_selector")
+    free = internal(scheduler, "resources")
+    running = internal(scheduler, "running")
+    successors = internal(workflow.dag, "depending")
+    totals = limits(workflow)
+    needs = cache(needs_of)
+
+    @cache
+    def leads_to(job: Any) -> int | None:
+        if job.is_group():
+            turns = list(map(leads_to, job))
+        else:
+            turns = [turn_of(job), *map(leads_to, successors.get(job, ()))]
+        return min((turn for turn in turns if turn is not None), default=None)
+
+    def turn(job: Any) -> int:
+        is_urgent = job.priority >= 1  # by its rule, or by --prioritize
+        return 0 if is_urgent else leads_to(job) or 0
+
+    def withheld_from(late: int, started: Collection[Any]) -> dict[str, float]:
+        """Return how much of what is free the jobs of a turn must leave to the largest earlier job."""
+        active = {member for job in started for member in (job if job.is_group() else [job])}
+        earlier = [job for job in workflow.dag.needrun_jobs() if leads_to(job) in range(late)]
+        if not active.intersection(earlier):  # what is left of them waits for a job that has failed
+            return {}
+        withheld = {}
+        for name, total in totals.items():
+            largest = max((needs(job).get(name, 0) for job in earlier if job not in active), default=0)
+            held = sum(needs(job).get(name, 0) for job in started if turn(job) >= late)
+            withheld[name] = max(0, free[name] - max(0, total - largest - held))
+        return withheld
+
+    def select_in_turn(ready: Collection[Any]) -> list[Any]:
+        selected: list[Any] = []
+        for current in sorted(set(map(turn, ready))):
+            withheld = withheld_from(current, [*running, *selected]) if current else {}
+            for name, amount in withheld.items():
+                free[name] -= amount
+            selected += select({job for job in ready if turn(job) == current})
+            for name, amount in withheld.items():
+                free[name] += amount
+        return selected
+
+    replace(scheduler, "job_selector", select_in_turn)

@@ -6,7 +6,7 @@
 * ``files`` and ``at``: the outputs, and when they were made; see :mod:`cocon.workflow.records.times`.
 * ``contents``: the hashes of the outputs, which a run adds; see :mod:`cocon.workflow.records.outputs`.
 * ``gone``: the videos of a shard whose files were gone when it was written.
-* ``code``: the version of the source code, for results of neural networks.
+* ``code``: the version of the source code, for shards and the results of neural networks.
 * ``run``: the name of the run that has made it; see :mod:`cocon.workflow.records.runs`.
 * ``fault``: why the result is out of date, if a mended fault has touched it; see :mod:`cocon.migrations`.
 * ``pending``: true if a rerun of the job has been asked for, and has not finished.
@@ -24,8 +24,8 @@ from typing import Any
 from cocon.config import flat, merged
 from cocon.config.keys_read import Document, defaults_of, differences
 from cocon.files import full_disk_named
-from cocon.training.source_code import edited_folders, upgraded
-from cocon.workflow.jobs import GIVEN_ENCODERS, LABELLED_VIDEOS, Job
+from cocon.training.source_code import CodeVersion, edited_folders, upgraded
+from cocon.workflow.jobs import GIVEN_ENCODERS, LABELLED_VIDEOS, PLUGIN_LOSS, Job
 
 FOLDER = "made"
 #: Hands the name of the run to its jobs. Their commands stay the same, also if a cluster plans them anew.
@@ -138,7 +138,11 @@ class Records:
         """Return the folders of source code that were edited since a job's results were made."""
         if not job.code:
             return []
-        return edited_folders(self._record(job.results[0]).get("code", {}), job.code)
+        return edited_folders(self.code(job), job.code)
+
+    def code(self, job: Job) -> CodeVersion:
+        """Return the version of the source code that a job's results were made with."""
+        return dict(self._record(job.results[0]).get("code", {}))
 
     def is_pending(self, job: Job) -> bool:
         """Return whether a rerun of a job has been asked for, and has not finished."""
@@ -239,7 +243,7 @@ class Records:
             if is_cut_short and not job.is_training and not is_costly(job.results[0]):
                 self.note(job.results, {"pending": True})  # nothing tells which run has made its results
             self.note(job.results, {"with": merged(job.read_provenance(), recorded) or job.depends})
-        code = self._record(job.results[0]).get("code", {})
+        code = self.code(job)
         if job.code and code.get("release") != job.code["release"]:
             self.note(job.results, {"code": upgraded(code, job.code)})
 
@@ -304,6 +308,8 @@ def in_words(key: str, then: Any, now: Any, rows: str) -> str:
         return "other videos, groups, labels or splits"
     if key == LABELLED_VIDEOS:
         return "other training videos or labels"
+    if key == PLUGIN_LOSS:
+        return "a term of its loss was edited"
     if key == "flips":
         return f"the flips were turned {'on' if now else 'off'}"
     if key.startswith("frames."):

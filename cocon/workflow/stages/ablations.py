@@ -21,7 +21,7 @@ from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1, without_checkpo
 from cocon.registry.views import ENSEMBLE
 from cocon.text.brace_paths import expanded, one_of, packed
 from cocon.versions import STAGES
-from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.jobs import Job, changed_keys, chosen_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.checkpoints import check_checkpoints, imported_for
 from cocon.workflow.stages.encoders import with_training_views
@@ -34,7 +34,7 @@ from cocon.workflow.stages.evaluated import (
     with_starts,
 )
 from cocon.workflow.stages.seen import check_some_unseen, keeps_splits_whole, left_out_of_split, seen_options
-from cocon.workflow.stages.tables import view_of_duplicates
+from cocon.workflow.stages.tables import view_of_duplicates, whole_setting
 
 #: A sweep of these keys also compares the frozen views, and the ensemble of all views.
 _KEYS_OF_FROZEN_VIEWS = ("evaluation.heads", "extraction.published.")
@@ -131,6 +131,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
     # Under a section of the recipe, so that it also differs from a record that lacks the key.
     depends["evaluation"] = {"sweep": json.dumps(section.sweep) if section.sweep else None}
     depends["evaluation"]["references"] = list(section.references) or None
+    depends["titles"] = [PRESETS[name].title for name in section.pretrainings if name in PRESETS]
     options: Document
     if section.sweep:
         _check_that_keys_are_read(project, ablation, files_by_label)
@@ -152,6 +153,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         imported=sorted(imported),
         references=list(section.references),
         settings=_settings(project.config, ablation),
+        setting=whole_setting(project, dataset),
     )
     return _without_copies(project, dataset, job)
 
@@ -180,12 +182,17 @@ def _settings(config: Config, ablation: str) -> Document:
         "seed": config.seed,
         "views": list(config.views_of(section.dataset)),
         "ablations": {ablation: section.model_dump(mode="json")},
-        "datasets": {name: as_kept(config, name, changed_keys(config.datasets[name])) for name in datasets},
+        "datasets": {name: _keys_of(config, name) for name in datasets},
         "recipes": {
             config.datasets[name].recipe: config.recipe_of(name).model_dump(mode="json", by_alias=True)
             for name in reversed(datasets)  # under a shared name, the recipe of the tested data set counts
         },
     }
+
+
+def _keys_of(config: Config, dataset: str) -> Document:
+    section = config.datasets[dataset]
+    return as_kept(config, dataset, changed_keys(section) | chosen_keys(section, {"kind", "recipe"}))
 
 
 def seed_in_words(project: Project, run: str) -> str:

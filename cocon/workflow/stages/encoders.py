@@ -21,9 +21,9 @@ from cocon.config.keys_read import (
 )
 from cocon.errors import CoConError
 from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1, start_of, without_checkpoints
-from cocon.training.source_code import network_code, training_code
+from cocon.training.source_code import loss_fingerprint, network_code, training_code
 from cocon.versions import STAGES
-from cocon.workflow.jobs import IsForced, Job, changed_keys
+from cocon.workflow.jobs import PLUGIN_LOSS, IsForced, Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.batches import pretraining_of
 from cocon.workflow.stages.checkpoints import check_checkpoints
@@ -96,6 +96,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
             "seed": seed,
             **process_settings(recipe.pretraining, stage, job.processes),
             **data.depends(),
+            **({PLUGIN_LOSS: loss_fingerprint(preset)} if PRESETS[preset].part else {}),
         },
         stage=stage,
         preset=preset,

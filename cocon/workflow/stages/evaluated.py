@@ -10,7 +10,7 @@ from cocon.config.keys_read import Document
 from cocon.config.schema import Config
 from cocon.datasets.registry import is_part
 from cocon.errors import ConfigError
-from cocon.evaluation.paper import NETWORKS, Setting, wanted
+from cocon.evaluation.paper import Setting, wanted
 from cocon.registry.pretrainings import PRETRAININGS, RANDOM, STAGE1, start_of, without_checkpoints
 from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS
 from cocon.registry.views import (
@@ -204,8 +204,6 @@ def setting_of(config: Config, dataset: str) -> Setting:
     """Return what a result must have in common with a published figure to be compared with it."""
     source = config.trained_on(dataset)
     network = config.recipe_of(source).network.of("rgb")
-    # Nothing else of a network counts where its layers already are those of no published figure.
-    shape = network.model_dump(include={"encoder", "width", "features"}) if network.layers in NETWORKS else {}
     # The paper counts the views of pretraining, also where it tests rgb alone.
     views = {*config.views_of(source), *config.encoded_views_of(source)}
     return Setting(
@@ -215,7 +213,7 @@ def setting_of(config: Config, dataset: str) -> Setting:
         pixels=config.recipe_of(dataset).clip.crop.get("rgb", 1),
         views=len(views),
         is_part=is_part(config.datasets[dataset]),
-        **shape,
+        **network.model_dump(include={"encoder", "width", "features"}),
     )
 
 

@@ -25,7 +25,7 @@ from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PINNED, PUBLISHED, is_student, published_model
 from cocon.registry.views import VIEWS, view_named
 from cocon.shards.writer import previous_shard
-from cocon.training.source_code import extraction_code
+from cocon.training.source_code import extraction_code, extractor_code
 from cocon.versions import STAGES, extraction_version
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.project import Project, split_of_suffix
@@ -209,11 +209,19 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
     caches = [previous_shard(Path(path)) for path in paths]
     return replace(
         job,
-        code=code,
+        code=code | extractor_code({name: _modules_of(recipe, name) for name in views}),
         caches=caches,
         gone=project.lists.gone_from(dataset, int(shard), origin),
         names_videos=not takes_any_table(project.config.datasets[dataset]),
     )
+
+
+def _modules_of(recipe: Recipe, view: str) -> list[str]:
+    """Return the modules of ``view_extractors`` with which the code of a view begins."""
+    if view_named(view).is_pretrained:
+        return [f"view_extractors.published.{name}" for name in ("extractor", "video_extractor", "student")]
+    backend = backend_named(view, backend_of(recipe, view))
+    return [] if backend.part else [backend.path.partition(":")[0]]
 
 
 @lru_cache

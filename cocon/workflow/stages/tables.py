@@ -162,17 +162,24 @@ def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], *
     inputs = {"metrics": [project.paths.metrics(dataset, *cell) for cell in cells]}
     depends = {"version": STAGES["summary"], "setting": setting, "metrics": sorted(c.name for c in cells)}
     # The rest need not be among `depends`: whatever changes it changes the metrics too.
-    setting = setting | {"framed_by": project.config.recipe_of(dataset).clip.follows}
+    setting = whole_setting(project, dataset)
+    return project.job(path, f"summary of {dataset}", inputs, depends, setting=setting, **options)
+
+
+def whole_setting(project: Project, dataset: str) -> dict[str, Any]:
+    """Return the ``--setting`` of a data set's tables, with all that sets it apart from published figures."""
+    setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
+    setting["framed_by"] = project.config.recipe_of(dataset).clip.follows
     if project.config.datasets[dataset].kind in TESTED_ON:
         video_counts = {}
         for name in (dataset, project.config.trained_on(dataset)):
             with suppress(DatasetError):  # encoders can be evaluated without the videos of their pretraining
                 video_counts[name] = len(project.lists.videos(name))
-        setting = setting | {"differences": paper_differences(project.config, dataset, video_counts)}
+        setting["differences"] = paper_differences(project.config, dataset, video_counts)
         classes = {video.label for video in project.lists.videos(dataset)}
         if not registry.source(project.config.datasets[dataset].kind).official.has_classes(classes):
             setting["other_classes"] = len(classes)
-    return project.job(path, f"summary of {dataset}", inputs, depends, setting=setting, **options)
+    return setting
 
 
 def reproduce_paper(project: Project) -> Job:

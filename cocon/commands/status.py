@@ -1,0 +1,124 @@
+"""``cocon status``: show how far the runs of this folder are, or how the last one has ended.
+
+    cocon status
+    watch -n 60 cocon status
+
+It only reads files, so it works from any machine that has the folder, and never disturbs a run. The time that
+is left follows from the speeds of this run's jobs and of its smoke test.
+"""
+
+import argparse
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from cocon.errors import ConfigError
+from cocon.evaluation.accuracy_table import format_tables, grouped, position, terminal_width, wrapped
+from cocon.evaluation.metrics import Result
+from cocon.text.terminal import aligned, duration, roughly, say
+from cocon.text.words import listed
+from cocon.workflow.watch.journal import State, read_runs
+from cocon.workflow.watch.status import status_of
+
+Document = Mapping[str, Any]
+#: More running jobs are only counted.
+_MOST_JOBS = 12
+_GOES_ON = "The same command continues it."
+_ENDINGS = {
+    State.DONE: "It has finished, after {}.",
+    State.FAILED: f"It has failed, after {{}}. {_GOES_ON}",
+    State.STOPPED: f"It was stopped, after {{}}. {_GOES_ON}",
+    State.KILLED: f"It was killed, or its machine went down, after {{}}. {_GOES_ON}",
+}
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    parser.add_argument("--json", action="store_true", help="print a list with an object per run instead")
+
+
+def run(args: argparse.Namespace) -> None:
+    """Print the status of each living run, or else of the newest."""
+    runs = read_runs()
+    if not runs:
+        raise ConfigError("no run has started jobs in this folder", "go to the folder in which you start it")
+    statuses = list(map(status_of, [run for run in runs if run.is_alive] or runs[:1]))
+    if args.json:
+        say(json.dumps(statuses, indent=1))
+        return
+    say("\n\n".join(paragraph for status in statuses for paragraph in _paragraphs(status)))
+
+
+def _paragraphs(status: Document) -> Iterator[str]:
+    yield f"{status['command']}\n{wrapped([_headline(status)], terminal_width())}"
+    yield _stages(status["stages"])
+    if running := status["running"]:
+        lines = [line for job in running[:_MOST_JOBS] for line in (job["job"], f"    {_progress(job)}")]
+        more = [f"and {len(running) - _MOST_JOBS} more"] if len(running) > _MOST_JOBS else []
+        yield "\n".join([*lines, *more])
+    for job in status["failed"]:
+        title = "FAILED, and is tried again" if job["is_tried_again"] else "FAILED"
+        words = job["last_words"] or ["(its log is empty)"]
+        yield "\n".join(
+            [f"{title}: {job['job']}", *(f"    {line}" for line in words), f"  log: {job['log']}"]
+        )
+    for results in status["results"]:
+        yield from _results(results)
+
+
+def _headline(status: Document) -> str:
+    took = duration(status["seconds"])
+    if status["state"] != State.RUNNING:
+        ending = _ENDINGS[status["state"]].format(took)
+        is_orphaned = status["state"] == State.KILLED and status["is_cluster"]
+        return f"{ending} Its jobs may still be on the cluster." if is_orphaned else ending
+    running = f"It has been running on {status['host']} for {took}."
+    if status["awaits_download"]:
+        return f"{running} The other jobs are planned after the download."
+    left = roughly(status["seconds_left"])
+    if not status["not_measured"]:
+        return f"{running} About {left} left{', and the waits in the queue' * status['is_cluster']}."
+    unknown = listed(status["not_measured"], quoted=False)
+    return f"{running} More than {left} left; no speed has been measured yet for: {unknown}."
+
+
+def _stages(stages: Sequence[Document]) -> str:
+    rows = [["stage", "state", "jobs done", "time left"]]
+    for stage in stages:
+        state = stage["state"]
+        counted = (State.FAILED, State.RUNNING, State.QUEUED)
+        states = ", ".join(f"{stage[name]} {name}" for name in counted if stage[name]) or state
+        seconds = stage["seconds_left"]
+        left = "?" if seconds is None else roughly(seconds) if seconds else ""
+        rows.append([stage["stage"], states, f"{stage['done']}/{stage['jobs']}", left])
+    return aligned(rows if any(row[-1] for row in rows[1:]) else [row[:-1] for row in rows], left=2)
+
+
+def _progress(job: Document) -> str:
+    parts = [f"for {duration(job['seconds'])}"]
+    if job["position"]:
+        parts.append("{unit} {done}/{total}".format(**job["position"]))
+    if job["clips_per_second"] is not None:
+        parts.append(f"{job['clips_per_second']:,.1f} clips/s")
+        parts.append(f"waits for data {100 * job['waiting_for_data']:.0f} % of the time")
+    if job["seconds_left"] is not None:
+        parts.append(f"about {roughly(job['seconds_left'])} left")
+    return ", ".join(parts)
+
+
+def _results(results: Document) -> Iterator[str]:
+    rows = sorted(map(Result.from_row, results["rows"]), key=position)
+    if results["is_complete"]:
+        yield f"Results of {results['dataset']}: {', '.join(results['tables'])}"
+    else:
+        count = f"{len(rows)} of {results['planned_rows']} figures"
+        heading = f"INCOMPLETE results of {results['dataset']}: {count}."
+        # Means over whatever splits and seeds are done by now could not be compared with each other.
+        first = min(rows, key=lambda row: (row.task.seed, len(row.task.split), row.task.split)).task
+        rows = grouped(rows, lambda row: (row.task.seed, row.task.split))[first.seed, first.split]
+        heading += f" These are of split {first.split} and seed {first.seed}."
+        if results["may_count_copies"]:
+            heading += " They still count test clips that are copies of training clips, if there are any."
+        yield wrapped([heading], terminal_width())
+    if rows:
+        yield format_tables(rows, terminal_width())

@@ -1,0 +1,61 @@
+"""``cocon table``: one table for a paper, whose rows are the methods of one or several ablations.
+
+    cocon table results/hmdb51/ablation_*.json --columns linear/rgb linear/ensemble --output table.tex
+    cocon table ablation_a.json --columns 'retrieval/rgb/R@{1,5,10,20}' --rows random cocon:Ours
+
+Rows and columns are chosen by words, joined by /. A row has its pretraining, recipe and swept values, as in
+improved/cmc_sync or cocon/labels=3. A column has its dataset, protocol, view and R@k, which is R@1 unless you
+name another. A title may follow after a colon.
+"""
+
+import argparse
+from collections.abc import Sequence
+from pathlib import Path
+
+from cocon.errors import ConfigError
+from cocon.evaluation.ablation import AblationResult, read_ablation
+from cocon.evaluation.ablation_tables import notes_of
+from cocon.evaluation.paper_table.layout import Wishes, paper_table
+from cocon.evaluation.text_table import as_text
+from cocon.files import output_file, write_text
+from cocon.text.latex import as_latex
+from cocon.text.markdown import as_markdown
+from cocon.text.terminal import say
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments."""
+    add = parser.add_argument
+    add("ablations", nargs="+", type=Path, metavar="ABLATION", help="files ablation_<name>.json")
+    add("--rows", nargs="+", default=[], metavar="WORDS", help="the rows, in this order; default: all")
+    add("--columns", nargs="+", default=[], metavar="WORDS", help="the columns, in this order; default: all")
+    add("--reference", default="", metavar="WORDS", help="give each row its paired difference to this one")
+    add("--intervals", action="store_true", help="give these differences their 95 %% intervals")
+    add("--published", action="store_true", help="add the published figures of the same setting")
+    add("--output", action="append", default=[], type=output_file, help="a .tex or .md; may be repeated")
+
+
+def run(args: argparse.Namespace) -> None:
+    """Print the table, and write it."""
+    for path in args.output:
+        if path.suffix not in (".tex", ".md"):
+            raise ConfigError(f"a table cannot be written as {path.name}", "end its name with .tex or .md")
+    if args.intervals and not args.reference:
+        raise ConfigError("--intervals are those of the differences to a row", "name it with --reference")
+    wishes = Wishes(args.rows, args.columns, args.reference, args.intervals, args.published)
+    latex = [path for path in args.output if path.suffix == ".tex"]
+    markdown = [path for path in args.output if path.suffix == ".md"]
+    say(write_table(list(map(read_ablation, args.ablations)), wishes, latex, markdown))
+
+
+def write_table(
+    ablations: Sequence[AblationResult], wishes: Wishes, latex: Sequence[Path], markdown: Sequence[Path]
+) -> str:
+    """Write the table of some ablations to files of both formats, and return it for the terminal."""
+    table = paper_table(ablations, wishes)
+    notes = list(dict.fromkeys(note for ablation in ablations for note in notes_of(ablation)))
+    for path in latex:
+        write_text(path, as_latex(table, path.stem.removeprefix("ablation_"), notes))
+    for path in markdown:
+        write_text(path, as_markdown(table, notes))
+    return "\n\n".join(filter(None, [as_text(table), "\n".join(notes)]))
