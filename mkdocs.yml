@@ -27,6 +27,7 @@ nav:
       - Your own code: plugins.md
   - Running:
       - Clusters: cluster.md
+      - Watch a run: watch.md
       - Reruns: reruns.md
       - Training and GPUs: training.md
       - Troubleshooting: troubleshooting.md

@@ -89,7 +89,7 @@ def _usage(datasets: Sequence[Path]) -> str:
 def _offers(spare: Mapping[str, Sequence[Path]]) -> Iterator[str]:
     found = [name for name, files in spare.items() if files]
     if not found:
-        yield "Nothing can be freed."
+        yield "Nothing can be freed now."
         return
     lines = ["No result depends on these:"]
     for name in found:

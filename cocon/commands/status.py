@@ -17,6 +17,7 @@ from cocon.evaluation.accuracy_table import format_tables, grouped, position, te
 from cocon.evaluation.metrics import Result
 from cocon.text.terminal import aligned, duration, roughly, say
 from cocon.text.words import listed
+from cocon.workflow.watch.job_logs import names_error
 from cocon.workflow.watch.journal import State, read_runs
 from cocon.workflow.watch.status import status_of
 
@@ -58,7 +59,9 @@ def _paragraphs(status: Document) -> Iterator[str]:
         yield "\n".join([*lines, *more])
     for job in status["failed"]:
         title = "FAILED, and is tried again" if job["is_tried_again"] else "FAILED"
-        words = job["last_words"] or ["(its log is empty)"]
+        words = job["last_words"]
+        if not names_error(words):
+            words = [*words, "(Its log names no error. It may have been killed, as for a lack of memory.)"]
         yield "\n".join(
             [f"{title}: {job['job']}", *(f"    {line}" for line in words), f"  log: {job['log']}"]
         )

@@ -102,7 +102,12 @@ class _Layout:
 
     def _all_methods(self) -> dict[Method, str]:
         """Return all rows. Those with the same amount of labels stand together, since only they compete."""
-        blocks = grouped(self._words, lambda method: method.labels)
+        recipes = list(dict.fromkeys(method.recipe for method in self._words))
+        in_order = sorted(
+            self._words,
+            key=lambda method: (recipes.index(method.recipe), rank("pretraining", method.pretraining)),
+        )
+        blocks = grouped(in_order, lambda method: method.labels)
         return {method: "" for block in blocks.values() for method in block}
 
     def _chosen_columns(self, figures: Sequence[Figure]) -> dict[Column, str]:
@@ -226,7 +231,7 @@ class _Layout:
         references = self._references()
         texts = [{text_of(method) for method in references} for text_of in self._texts_of_any_row()]
         name = ", ".join(filter(None, (text.pop() for text in texts if len(text) == 1)))
-        interval = " and its 95 % interval" if self._wishes.intervals else ""
+        interval = ", with its 95 % interval" if self._wishes.intervals else ""
         return (
             f"Below a figure stands its difference to {name}, paired on the test videos{interval}. "
             "*: the 95 % interval excludes 0, and p < 0.05."

@@ -1,6 +1,7 @@
 """Reads from the log of a job how far it is, or why it has failed."""
 
 import re
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -55,6 +56,11 @@ def last_words(log: Path) -> list[str]:
     tail = [line for line in _read_end(log, 10_000).splitlines() if line.strip()][-_TAIL:]
     errors = [number for number, line in enumerate(tail) if _ERROR.match(line)]
     return tail[errors[-1] if errors else 0 :]
+
+
+def names_error(lines: Sequence[str]) -> bool:
+    """Return whether the last words of a job have an error of ours, or one of Python."""
+    return any(_ERROR.match(line) or "Error" in line for line in lines)
 
 
 def _read_end(log: Path, size: int) -> str:
