@@ -129,7 +129,7 @@ def _read(path: Path) -> tuple[dict[str, Tensor], str]:
 def _without_common_prefix(tensors: dict[str, Tensor]) -> dict[str, Tensor]:
     """Remove the names of the modules that wrap a whole network, as in ``model.backbone.stem.0.weight``."""
     while len({name.partition(".")[0] for name in tensors}) == 1 and all("." in name for name in tensors):
-        if next(iter(tensors)).startswith("features."):  # S3D without its classifier
+        if next(iter(tensors)).startswith(("stem.", "features.")):  # these are torchvision's own
             break
         tensors = {name.partition(".")[2]: tensor for name, tensor in tensors.items()}
     return tensors

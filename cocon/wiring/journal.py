@@ -47,6 +47,7 @@ class Journal:
         self._file = FOLDER / f"{time.time_ns()}-{os.getpid()}.jsonl"
         self._unfinished: dict[int, Any] = {}
         self._logs: dict[int, str] = {}
+        self._signal = 0.0  # when the run was told to stop
         self._lock = threading.RLock()
         self._end = threading.Event()
 
@@ -67,7 +68,9 @@ class Journal:
             self._end.set()
             heart.join()
             self._note_finished()
-            self._write("end", state=State.STOPPED if state != State.DONE and stopping.is_set() else state)
+            if state != State.DONE and stopping.is_set():
+                state = State.STOPPED
+            self._write("end", state=state, signal=self._signal or time.time())
         return state == State.DONE
 
     def note_plan(self, *, awaits_download: bool) -> None:
@@ -155,6 +158,8 @@ class Journal:
         touched = time.monotonic()
         while not self._end.wait(1):
             self._note_finished()
+            if stopping.is_set() and not self._signal:
+                self._signal = time.time()
             if time.monotonic() - touched > HEARTBEAT:
                 touched = time.monotonic()
                 with suppress(OSError):

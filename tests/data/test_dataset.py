@@ -1,5 +1,6 @@
 """The shards of a project under PyTorch's own loader."""
 
+import shutil
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,7 +11,7 @@ from torch.utils.data import DataLoader
 from cocon.config.schema import Augmentation, Clip
 from cocon.data.dataset import ShardDataset
 from cocon.datasets.manifest import read_manifest, write_manifest
-from cocon.errors import ConfigError, DatasetError
+from cocon.errors import ConfigError, DatasetError, ShardError
 from cocon.shards import ShardSet
 from tests.training.conftest import dataset as dataset
 from tests.training.small import CLIP
@@ -45,3 +46,15 @@ def test_wrong_arguments_get_a_sentence(dataset: Path) -> None:
         ShardDataset(dataset, "rgb")
     with pytest.raises(DatasetError, match="has no val video with rgb"):
         ShardDataset(dataset, role="val")
+
+
+def test_a_split_may_be_a_number(dataset: Path) -> None:
+    assert len(ShardDataset(dataset, split=1)) == len(ShardDataset(dataset))
+
+
+def test_a_dataset_without_shards_names_those_that_have_some(dataset: Path, tmp_path: Path) -> None:
+    (tmp_path / "paper/shards").mkdir(parents=True)
+    (tmp_path / "ours").mkdir()
+    shutil.copy(dataset / "manifest.csv", tmp_path / "ours")
+    with pytest.raises(ShardError, match=f"(?s)has no shards.*based_on.*{tmp_path / 'paper'}"):
+        ShardDataset(tmp_path / "ours")

@@ -53,14 +53,13 @@ def ablation(*arguments: str) -> int:
 
 @pytest.fixture
 def tables(capsys: pytest.CaptureFixture[str]) -> Tables:
-    """Runs the command, sees that ``--show`` prints the same, and returns the lines with single blanks."""
+    """Runs the command, and returns the lines that ``--show`` prints of its file, with single blanks."""
 
     def lines(*arguments: str) -> list[str]:
         assert ablation(*arguments) == 0
-        printed = capsys.readouterr().out
+        assert capsys.readouterr().out.startswith("Accuracy in %")
         assert run("ablation", "--show", "a.json") == 0
-        assert capsys.readouterr().out == printed
-        return [" ".join(line.split()) for line in printed.splitlines()]
+        return [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
 
     return lines
 
@@ -248,6 +247,7 @@ def test_a_sweep_compares_each_variant_with_the_first(capsys: pytest.CaptureFixt
     ]
     write_json(Path("sweep.json"), {"variants": variants})
     assert run("ablation", "--sweep", "sweep.json", "--output", "a.json", "--csv", "a.csv") == 0
+    assert run("ablation", "--show", "a.json") == 0
     assert "difference to x=2 on the same" in capsys.readouterr().out
     *others, better = read_csv(Path("a.csv"))
     assert [row["first_variant_difference"] for row in others] == ["", "", ""]

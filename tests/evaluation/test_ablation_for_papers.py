@@ -8,10 +8,13 @@ from xml.etree import ElementTree
 import numpy as np
 import pytest
 
+from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.ablation import read_ablation
+from cocon.evaluation.ablation_tables import format_ablation
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.files import write_json, write_text
+from cocon.report.ablation_figures import sweep_charts
 from tests.evaluation.conftest import run
 from tests.tables import read_csv
 
@@ -44,6 +47,7 @@ def sweep(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     write_json(Path("sweep.json"), {"variants": variants})
     for seed in (0, 1):
         rows = [{"epoch": epoch, "step": 10 * epoch, "loss": 8 / epoch + seed} for epoch in (1, 2)]
+        rows = [row | {"sync/rgb-flow": row["epoch"]} for row in rows]
         write_text(Path(f"seed{seed}/cocon/log.jsonl"), "\n".join(map(json.dumps, rows)))
 
 
@@ -77,61 +81,77 @@ def test_an_unknown_reference_is_refused(capsys: pytest.CaptureFixture[str]) -> 
     assert "the table has no 'labels=3'" in capsys.readouterr().err
 
 
-def test_the_tables_for_a_paper_have_a_column_per_swept_key_and_say_their_setting() -> None:
+def test_the_table_for_a_paper_has_a_column_per_swept_key_and_says_its_setting() -> None:
     settings = {
         "ablations": {"few": {"dataset": "demo"}},
         "datasets": {"demo": {"recipe": "r", "pretrain_on": "other"}},
         "recipes": {"r": {"clip": {"framing": "persons"}}},
     }
-    assert ablation("--latex", "a.tex", "--settings", json.dumps(settings)) == 0
+    assert ablation("--latex", "ablation_few.tex", "--settings", json.dumps(settings)) == 0
     assert run("ablation", "--show", "a.json", "--markdown", "a.md") == 0
-    latex = Path("a.tex").read_text(encoding="utf-8")
-    assert r"R\&D\_50\% & 10\% & 77.5\,{\scriptsize$\pm3.5$} & -- & 20 \\" in latex
-    assert r"\label{tab:few:linear:cocon}" in latex
-    assert "Tested on demo, pretrained on other. The crops of all views follow the view pose." in latex
+    latex = Path("ablation_few.tex").read_text(encoding="utf-8")
+    assert latex.count(r"\begin{table}") == 1
+    assert r"R\&D\_50\% & 10\% & \textbf{77.5}\,{\scriptsize{}$\pm3.5$} & -- \\" in latex
+    assert r"\label{tab:few}" in latex
+    assert "Pretrained on other. The crops of all views follow the view pose." in latex
     markdown = Path("a.md").read_text(encoding="utf-8")
-    assert "| pretraining | labels | rgb | flow | n |" in markdown
-    assert "| cocon | all | 72.5 ± 3.5 | 72.5 ± 3.5 | 20 |" in markdown
-    assert r"| R\&D\_50% | all | +15.0 [" in markdown
+    assert "| Pretraining | Labels | RGB | Flow |" in markdown
+    assert "| CoCon | all | 72.5 ± 3.5 | 72.5 ± 3.5 |\n| R\\&D\\_50% | all | **87.5**" in markdown
+    assert markdown.count("| difference |  | +15.0 |  |") == 3, "each row to CoCon with the same labels"
 
 
 def test_a_caption_names_a_part_of_the_classes_and_rows_from_elsewhere() -> None:
     settings = {
-        "ablations": {"few": {"dataset": "demo", "pretrainings": ["cocon", "theirs"]}},
-        "datasets": {"demo": {"classes": ["a", "b"], "checkpoints": {"theirs": {}, "unused": {}}}},
+        "ablations": {"few": {"dataset": "demo", "pretrainings": ["cocon", GIVEN]}},
+        "datasets": {"demo": {"classes": ["a", "b"], "checkpoints": {GIVEN: {}, "unused": {}}}},
     }
     assert ablation("--latex", "a.tex", "--settings", json.dumps(settings)) == 0
     caption = next(line for line in Path("a.tex").read_text("utf-8").splitlines() if r"\caption" in line)
-    assert "Tested on demo (2 of its classes). The row theirs was trained elsewhere" in caption
+    assert "on demo (2 classes)" in caption
+    assert r"R\&D\_50\% was trained elsewhere" in caption
     assert "unused" not in caption
+
+
+@pytest.mark.parametrize(
+    ("sizes", "shown"), [((1, 1), "10 (1)"), ((4, 12), "10 (4 to 10)"), ((10, 12), "10")]
+)
+def test_no_row_claims_more_labels_than_there_are(sizes: tuple[int, int], shown: str) -> None:
+    Path("sweep.json").write_text(Path("sweep.json").read_text().replace("10%", "10"))
+    names = [(f"{label}{n}", label) for label, size in zip("ab", sizes, strict=True) for n in range(size)]
+    write_manifest(
+        Path("m.csv"), [Video(name, Path(name), label, "", {"1": "train"}) for name, label in names]
+    )
+    assert ablation("--manifest", "m.csv", "--markdown", "a.md") == 0
+    markdown = Path("a.md").read_text("utf-8")
+    assert f"| CoCon | {shown} |" in markdown
+    assert ("fewer videos" in markdown) == (shown != "10")
+    assert shown in drawn("linear")
 
 
 @pytest.mark.parametrize(("second", "tables"), [(GIVEN, 1), ("labels=all", 2), (f"{GIVEN} labels=all", 2)])
 def test_no_table_only_negates_an_earlier_one(second: str, tables: int) -> None:
-    assert ablation("--references", "cocon", second, "--markdown", "a.md") == 0
-    assert Path("a.md").read_text("utf-8").count("difference to") == tables
+    assert ablation("--references", "cocon", second) == 0
+    assert format_ablation(read_ablation(Path("a.json"))).count("difference to") == tables
 
 
-def drawn(figure: str) -> tuple[list[str], list[int]]:
-    """The texts of a figure, and the number of points of each line."""
-    assert run("curves", "--ablation", "a.json", "--figure", figure, "--output", "a.svg") == 0
-    root = ElementTree.parse("a.svg")
-    lines = [len(line.attrib["points"].split()) for line in root.iterfind(".//{*}polyline")]
-    return [text.text or "" for text in root.iterfind(".//{*}text")], lines
+def drawn(figure: str, *options: str) -> set[str]:
+    """The texts of a figure."""
+    assert run("curves", "--ablation", "a.json", "--figure", figure, *options, "--output", "a.svg") == 0
+    return {text.text or "" for text in ElementTree.parse("a.svg").iterfind(".//{*}text")}
 
 
 def test_the_accuracy_is_drawn_over_the_labels() -> None:
     assert ablation() == 0
-    texts, lines = drawn("linear")
-    assert {*AMOUNTS, *RIGHT, "rgb", "flow", "training labels per class"} <= set(texts)
-    assert lines == [3, 3, 3]
+    assert {*AMOUNTS, "CoCon", GIVEN, "RGB", "Flow", "Training labels per class"} <= drawn("linear")
+    rgb, flow = sweep_charts(read_ablation(Path("a.json")), "linear").panels
+    assert (len(rgb.lines), flow.lines[0].y) == (2, pytest.approx([0.525, 0.625, 0.725]))
     assert run("curves", "--ablation", "a.json", "--figure", "finetune", "--output", "a.svg") == 2
 
 
 def test_a_shared_training_is_drawn_once_and_needs_no_probe() -> None:
     assert ablation() == 0
-    (curve,) = read_ablation(Path("a.json")).trainings
+    curve, term = read_ablation(Path("a.json")).trainings
     assert (curve.training, curve.steps, curve.means, curve.runs) == ("cocon", [10, 20], [8.5, 4.5], 2)
-    texts, lines = drawn("training")
-    assert "cocon: loss" in texts
-    assert lines == [2]
+    assert (term.measure, term.view, term.means) == ("sync", "rgb-flow", [1, 2])
+    assert {"CoCon: loss"} == {text for text in drawn("training") if ":" in text}
+    assert {"CoCon: L_sync", "rgb-flow"} <= drawn("training", "--panels", "cocon/L_sync")

@@ -10,7 +10,7 @@ from safetensors.torch import load_file
 
 from tests import tiny
 from tests.plugins.conftest import MORE_PARTS
-from tests.workflow.conftest import REPOSITORY, Workflow, with_keys
+from tests.workflow.conftest import REPOSITORY, Workflow, jobs_in, with_keys
 
 pytestmark = pytest.mark.e2e
 
@@ -60,13 +60,16 @@ def test_the_protocol_evaluates_the_data_set(finished: Path) -> None:
     assert "Vote of neighbours" in (finished / "results/mine/report.html").read_text()
 
 
-def test_an_edit_is_noticed_and_repeats_nothing_unasked(project: Workflow) -> None:
+def test_an_edit_of_a_term_repeats_its_training_and_a_further_constant_does_not(project: Workflow) -> None:
     file = project.folder / "more_parts.py"
-    file.write_text(file.read_text().replace(".sum(1).mean()", ".mean()"))
+    file.write_text(file.read_text() + "\nMARGIN = 0.2\n")
     said = project.run("--dry-run", "eval_mine")
     assert "Nothing to be done" in said
     assert "the term 'of_views' of more_parts.py changed" in said
-    assert "`--forcerun pretrain_stage2` reruns them" in said
+    file.write_text(file.read_text().replace(".sum(1).mean()", ".mean()"))
+    said = project.run("--dry-run", "eval_mine")
+    assert "encoders by correlated of mine: a term of its loss was edited" in said
+    assert (jobs_in(said)["pretrain_stage2"], "extract" in jobs_in(said)) == (1, False)
 
 
 def test_a_faulty_term_is_refused_before_a_download(tmp_path: Path) -> None:

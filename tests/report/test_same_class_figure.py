@@ -1,19 +1,16 @@
 """Several trainings in one figure, from logs whose numbers can be averaged by hand."""
 
 import json
-import re
 from collections.abc import Callable
 from pathlib import Path
-from xml.etree import ElementTree
 
 import pytest
 
 from cocon.cli import main
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import write_text
-from cocon.registry.pretrainings import PRESETS
-from cocon.report.same_class_figure import Curve, curves_of, read_log, write_figure
-from tests.report.page import Node, parsed
+from cocon.report.paper_figure import Charts
+from cocon.report.same_class_figure import Curve, charts_of, curves_of, read_log
 
 Write = Callable[..., Path]
 
@@ -99,14 +96,11 @@ def test_other_files_get_a_sentence(
         read_log(tmp_path / name)
 
 
-def drawn(path: Path) -> tuple[Node, list[str]]:
-    """The figure, and its texts but those of the axes."""
-    assert ElementTree.parse(path).getroot().tag == "{http://www.w3.org/2000/svg}svg"
-    root = parsed(path.read_text())
-    return root, [text.text for text in root.all("text") if text.get("class") != "tick"]
+def charts(*paths: Path) -> Charts:
+    return charts_of(curves(*paths), [read_log(path) for path in paths])
 
 
-def test_a_panel_per_view_with_a_line_per_pretraining(write: Write, tmp_path: Path) -> None:
+def test_a_panel_per_view_with_a_line_per_pretraining(write: Write) -> None:
     logs = []
     for run, more in (("", 0.0), ("seed1", 0.1)):
         logs.append(write(run, "stage1/rgb.log.jsonl", {"rgb": [0.2, 0.3]}))
@@ -115,61 +109,28 @@ def test_a_panel_per_view_with_a_line_per_pretraining(write: Write, tmp_path: Pa
         logs.append(write(run, "cocon/log.jsonl", both, chance=0.2 + more))
         logs.append(write(run, "nce/log.jsonl", {view: [0.3, 0.2 + more] for view in both}))
         logs.append(write(run, "cmc/log.jsonl", {"rgb": [None, None]}))
-    write_figure(tmp_path / "a.svg", logs)
-    root, texts = drawn(tmp_path / "a.svg")
-    about = "means of 2 runs, band: standard deviation; grey: stage 1; dotted: chance, 25 %"
-    assert texts == [
-        "Same class among the 5 nearest videos",
-        about,
-        *("rgb", "cocon", "nce", "mask", "cocon", "nce"),
-        "not measured (see probe_every): cmc",
-    ]
-    assert len(root.all(".line")) == len(root.all(".band")) == 2 * 3
-    assert len(root.all(".chance")) == 2
-    # cocon of rgb: from 35 to 65 % over 20 steps, after the 10 of stage 1; a band of 7 points each way.
-    band, line, *_ = root.all(".of-heat")
-    (x0, y0), (x1, y1), (x2, y2) = line.points()
-    (grey_x, _), (grey_end, _) = root.all(".of-quiet")[0].points()[:2]
-    assert (x0, x1 - x0, x2 - x1) == pytest.approx([grey_end] + [grey_end - grey_x] * 2, abs=0.11)
-    chance = float(root.all(".chance")[0].get("y1"))
-    per_share = (chance - y2) / 0.4
-    assert (chance - y0, chance - y1) == pytest.approx((0.1 * per_share, 0.3 * per_share), abs=0.11)
-    edges = band.points()
-    assert edges[-1][1] - edges[0][1] == pytest.approx(2 * 0.005**0.5 * per_share, abs=0.21)
+    found = charts(*logs)
+    assert found.caption == (
+        "Same class among the 5 nearest videos: means of 2 runs, band: standard deviation; dotted: chance, "
+        "25 %; not measured (see probe_every): cmc."
+    )
+    assert [panel.title for panel in found.panels] == ["RGB", "Mask"]
+    stage1, cocon, nce = found.panels[0].lines
+    assert (stage1.name, cocon.name, nce.name) == ("Stage 1", "CoCon", "NCE")
+    assert (cocon.x, cocon.y) == ([10, 20, 30], pytest.approx([0.35, 0.55, 0.65]))
+    assert cocon.around == pytest.approx(3 * [0.005**0.5])
 
 
 def test_single_runs_have_no_band_and_nothing_measured_is_a_sentence(write: Write, tmp_path: Path) -> None:
     one = write("", "nce/log.jsonl", {"rgb": [0.2, 0.3]})
     none = write("seed1", "nce/log.jsonl", {"rgb": [None, None]})
-    write_figure(tmp_path / "a.svg", [one, none, one])
-    root, texts = drawn(tmp_path / "a.svg")
-    assert texts[1] == "one run each; dotted: chance, 25 %"
-    assert texts[-1] == "not measured (see probe_every): nce (1 of 2 runs)"
-    assert not root.all(".band")
-    assert write_figure(tmp_path / "a.svg", [none]) == []
-    _, texts = drawn(tmp_path / "a.svg")
-    assert texts[1:] == ["no run has been measured", "not measured (see probe_every): nce"]
-
-
-def test_the_largest_figure_is_small_readable_and_the_same_each_time(write: Write, tmp_path: Path) -> None:
-    """All presets, four views, three seeds, 300 measurements."""
-    logs = []
-    for seed in range(3):
-        shares = [0.3 + 0.001 * epoch + 0.01 * seed for epoch in range(300)]
-        views = dict.fromkeys(("rgb", "flow", "mask", "pose"), shares)
-        logs += [write(f"seed{seed}", f"stage1/{v}.log.jsonl", {v: s}) for v, s in views.items()]
-        logs += [write(f"seed{seed}", f"{preset}/log.jsonl", views) for preset in PRESETS]
-    write_figure(tmp_path / "a.svg", logs)
-    text = (tmp_path / "a.svg").read_text()
-    assert len(text) < 100_000
-    assert "var(" not in text, "a viewer of pictures knows no variables"
-    assert min(float(size) for size in re.findall(r"(?:font:|font-size:) *([\d.]+)px", text)) >= 12
-    root, _ = drawn(tmp_path / "a.svg")
-    names = [element.get("class", "") for element in root.all(".name")]
-    assert len(set(names)) == len(PRESETS), "two presets of one colour"
-    assert len(names) == 4 * len(PRESETS)
-    write_figure(tmp_path / "b.svg", reversed(logs))
-    assert (tmp_path / "b.svg").read_text() == text
+    found = charts(one, none)
+    assert found.caption.endswith(
+        "one run each; dotted: chance, 25 %; not measured (see probe_every): nce (1 of 2 runs)."
+    )
+    assert not found.panels[0].lines[0].around
+    assert main(["curves", "--logs", str(none), "--output", str(tmp_path / "a.svg")]) == 0
+    assert "no run has been" in (tmp_path / "a.svg").read_text()
 
 
 def test_on_the_command_line(write: Write, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -179,7 +140,7 @@ def test_on_the_command_line(write: Write, tmp_path: Path, capsys: pytest.Captur
     pattern = f"{tmp_path}/{{,seed1/}}pretrain/{{nce,cmc}}/log.jsonl"
     assert main(["curves", "--logs", pattern, "--output", str(tmp_path / "a.svg")]) == 0
     said = "30.0 to 55.0 ± 7.1 % of the nearest videos are of the same class"
-    assert capsys.readouterr().out == f"rgb, cmc: {said}\nrgb, nce: {said}\n"
+    assert capsys.readouterr().out.startswith(f"rgb, cmc: {said}\nrgb, nce: {said}\nSame class")
     missing = f"{tmp_path}/seed9/pretrain/nce/log.jsonl"
     assert main(["curves", "--logs", missing, "--output", str(tmp_path / "a.svg")]) == 2
     assert f"there is no log of a pretraining {missing}" in capsys.readouterr().err

@@ -84,6 +84,14 @@ def test_features_are_those_of_the_authors(
     assert found[1] == pytest.approx(context, abs=5e-4)
 
 
+@pytest.mark.parametrize(("name", "prefix"), [("mc3_18", "backbone."), ("s3d", "model.encoder.")])
+def test_a_prefix_of_all_names_is_left_out(tmp_path: Path, name: str, prefix: str) -> None:
+    state = {
+        prefix + key: x for key, x in of_torchvision(name).items() if not key.startswith(("fc", "classifier"))
+    }
+    assert load_foreign(saved(tmp_path, state), "rgb").network.settings.encoder == name
+
+
 def test_the_error_names_the_tensors_that_do_not_fit(tmp_path: Path) -> None:
     state = of_dpc()
     del state["backbone.layer3.0.bn1.running_var"]

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from benchmarks.video_files import moving, write
+from cocon.cli import main
 from tests.datasets.public.test_get import ucf_lists, ucf_zip
 from tests.datasets.rar import hmdb51_archives
 from tests.tiny import HMDB51, RECIPE
@@ -51,7 +52,9 @@ def test_kinetics_is_asked_for_before_anything_is_downloaded(workflow) -> None:
 
 
 @pytest.mark.e2e
-def test_from_archives_to_the_table(workflow, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_from_archives_to_the_table(
+    workflow, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
+) -> None:
     given = tmp_path_factory.mktemp("given")
     for name, content in zip(HMDB51["from_archives"], archives(given), strict=True):
         (given / name).write_bytes(content)
@@ -72,4 +75,10 @@ def test_from_archives_to_the_table(workflow, tmp_path_factory: pytest.TempPathF
     (mean,) = json.loads((results / "summary.json").read_text())["means"]
     assert (mean["splits"], mean["n"], mean["coverage"]) == (["1", "3"], 4, 1.0)
     assert "cartwheel" in (results / "report.html").read_text()
+    assert workflow.plan("eval_hmdb51") == {}
+    monkeypatch.chdir(workflow.folder)
+    assert main(["clean", "--delete", "videos", "archives"]) == 0
+    assert not list(Path("data/hmdb51").rglob("*.avi"))
+    assert list(Path("data/ucf101").rglob("*.avi")), "nothing was extracted of these"
+    assert len(list(given.iterdir())) == 5
     assert workflow.plan("eval_hmdb51") == {}

@@ -13,7 +13,9 @@ import pytest
 import yaml
 from safetensors.numpy import load_file
 
+from cocon.cli import main
 from cocon.files.locks import hold
+from cocon.workflow.watch.journal import read_runs
 from tests.tiny import RECIPE, own_videos
 from tests.workflow.conftest import MINE, Workflow, jobs_in, with_keys
 
@@ -207,15 +209,72 @@ def test_a_dry_run_of_a_copy_leaves_the_times_alone(project: Trained) -> None:
 
 
 def test_results_of_edited_code_are_named_and_repeated_on_request(project: Trained) -> None:
-    path = project.folder / "results/mine/made/pretrain/cocon/log.jsonl.json"
-    record = json.loads(path.read_text())
-    record["code"]["cocon/losses"] = "former"
-    path.write_text(json.dumps(record))
+    as_if_edited(project, "pretrain/cocon/log.jsonl", "cocon/losses")
     said = project.run(TARGET, "--dry-run", "--workflow-profile", "none")
     assert "from other code, since cocon/losses changed\n  hint: `--forcerun pretrain_stage2` reruns" in said
     assert "Nothing to be done" in said
     assert project.plan(TARGET, "--rerun-triggers", "code") == {"pretrain_stage2": 1, **AFTER_STAGE2}
     assert {Path(file).name for file in project.listed_changes("code")} == {"together", "log.jsonl"}
+
+
+def as_if_edited(project: Trained, result: str, code: str) -> None:
+    path = project.folder / f"results/mine/made/{result}.json"
+    record = json.loads(path.read_text())
+    assert code in record["code"]
+    record["code"][code] = "former"
+    path.write_text(json.dumps(record))
+
+
+def test_the_hint_after_an_edit_of_a_backend_repeats_only_its_view(project: Trained) -> None:
+    as_if_edited(project, "shards/flow/00000.h5", "view_extractors/ (flow)")
+    said = project.run(TARGET, "--dry-run")
+    hint = "--forcerun results/mine/shards/flow/00000.h5"
+    assert f"since view_extractors/ (flow) changed\n  hint: `{hint}` reruns" in said
+    plan = project.plan(TARGET, *hint.split())
+    assert (plan["extract"], plan["pretrain_stage1"]) == (1, 1)
+
+
+def test_no_seed_is_added_to_one_of_other_code(project: Trained) -> None:
+    ablation = {"dataset": "mine", "seeds": 2, "pretrainings": ["cocon"], "protocols": ["linear"]}
+    project.configure(DOCUMENT | {"ablations": {"a": ablation}})
+    as_if_edited(project, "pretrain/cocon/log.jsonl", "cocon/losses")
+    said = project.fail("ablation_a")
+    assert "the seeds or splits of encoders by cocon of mine would mix versions of the code" in said
+    hint = "--forcerun results/mine/pretrain/cocon/together"
+    assert f"`{hint}` reruns" in said
+    said = project.run("ablation_a", "--dry-run", *hint.split())
+    assert "would mix" not in said
+    assert (jobs_in(said)["pretrain_stage1"], jobs_in(said)["pretrain_stage2"]) == (2, 2)
+
+
+def test_status_follows_a_run_and_nothing_is_to_be_done_after_cleaning(
+    project: Trained, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(project.folder)
+    assert main(["status", "--json"]) == 0
+    (status,) = json.loads(capsys.readouterr().out)
+    assert {status["state"], *(stage["state"] for stage in status["stages"])} == {"done"}
+    (results,) = status["results"]
+    assert (results["is_complete"], results["rows"]) == (False, [json.loads(Path(TARGET).read_text())])
+
+    project.run("results/mine/pretrain/cocon/rgb.safetensors")
+    assert main(["clean", "--delete"]) == 0
+    assert not [*Path().rglob("together"), *Path().rglob("*.pt")]
+    said = project.run(TARGET)
+    assert "Nothing to be done" in said
+    assert "missing" not in said
+    encoder = Path("results/mine/pretrain/cocon/flow.safetensors")
+    encoder.write_bytes(encoder.read_bytes()[:100])
+    assert project.plan(TARGET) == {}, "a damaged encoder is not trained again unasked"
+
+
+@pytest.mark.parametrize(("signal", "state"), [("INT", "stopped"), ("KILL", "killed"), ("0", "failed")])
+def test_status_says_how_a_run_has_ended(project: Trained, signal: str, state: str) -> None:
+    assert project.interrupt("features", signal, "--forcerun", "features")
+    run = read_runs(project.folder)[0]
+    (job,) = [job for job in run.jobs.values() if job.rule == "features"]
+    assert (run.state, job.state) == (state, "failed" if state == "failed" else "stopped")
+    assert job.title == "Computing the features cocon/flow of mine"
 
 
 def test_the_summary_calls_only_those_results_changed_that_are(project: Trained) -> None:

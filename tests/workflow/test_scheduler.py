@@ -9,11 +9,12 @@ from unittest.mock import Mock
 import pytest
 
 from cocon.wiring.patches import scheduler
+from cocon.workflow.stages.order import turn_of
 from tests.machine.gpu import driver
-from tests.workflow.conftest import FEW_VIDEOS, Workflow, document_with, write_table
+from tests.workflow.conftest import FEW_VIDEOS, Workflow, config_with, document_with, write_table
 
 
-def job_of(rule: str, cores: int = 1, gpus: int = 0, priority: float = 0) -> Mock:
+def job_of(rule: str, cores: int = 1, gpus: float = 0, priority: float = 0) -> Mock:
     resources = {"_cores": cores, "gpu": gpus}
     return Mock(
         rule=SimpleNamespace(name=rule), resources=resources, scheduler_resources=resources, priority=priority
@@ -59,6 +60,58 @@ def test_freed_cores_are_kept_for_an_idle_gpu(running: list[Mock], gpus: int, st
     scheduler.reserve_for_gpu_jobs(SimpleNamespace(scheduler=patched))
     selected = patched.job_selector([job_of("extract"), job_of("finetune", 4, 1, priority=0.5)])
     assert [job.rule.name for job in selected] == started
+
+
+def started_in_turn(jobs: dict[str, tuple[int, float]], ready: str, running: str, gpus: int) -> list[str]:
+    """The jobs that start of those that are ready. Each has its turn and its share of a GPU."""
+    nodes = {name: job_of(name, gpus=share) for name, (_, share) in jobs.items()}
+    for node in nodes.values():
+        node.is_group.return_value = False
+    free: dict[str, float] = {"gpu": gpus}
+
+    def greedy(offered: Collection[Mock]) -> list[Mock]:
+        selected = []
+        for job in sorted(offered, key=lambda job: job.rule.name):
+            if job.resources["gpu"] <= free["gpu"]:
+                selected.append(job)
+                free["gpu"] -= job.resources["gpu"]
+        return selected
+
+    active = greedy([nodes[name] for name in running.split()])
+    patched = SimpleNamespace(
+        job_selector=greedy, resources=free, running=active, global_resources={"gpu": gpus}
+    )
+    dag = SimpleNamespace(depending={}, needrun_jobs=nodes.values)
+    scheduler.take_turns(SimpleNamespace(scheduler=patched, dag=dag), lambda job: jobs[job.rule.name][0])
+    selected = patched.job_selector([nodes[name] for name in ready.split()])
+    assert free["gpu"] == gpus - sum(job.resources["gpu"] for job in [*active, *selected])
+    return [job.rule.name for job in selected]
+
+
+def test_untrained_baselines_leave_the_gpu_to_stage_2_and_take_what_it_does_not_need() -> None:
+    baselines = {f"baseline{n}": (3, 0.5) for n in range(3)}
+    jobs = {"stage1": (0, 0.5), "stage2": (0, 1), **baselines}
+    ready = " ".join(baselines)
+    assert started_in_turn(jobs, ready, "stage1", gpus=1) == []
+    assert started_in_turn(jobs, ready, "stage1", gpus=2) == ["baseline0", "baseline1"]
+    assert started_in_turn(jobs, ready, "", gpus=1) == ["baseline0", "baseline1"], "stage 1 has failed"
+    last = {"tuning": (1, 0.5), **baselines}
+    assert started_in_turn(last, f"{ready} tuning", "", gpus=1) == ["tuning", "baseline0"]
+
+
+def test_the_turns_of_results() -> None:
+    config = config_with({"evaluation": {"protocols": ["linear", "finetune"]}})
+    cells = [
+        ("", "random", "linear", "2"),
+        ("", "cocon", "finetune", "1"),
+        ("", "cocon", "finetune", "2"),
+        ("seed1/", "cocon", "linear", "1"),
+        ("", "random", "finetune", "1"),
+    ]
+    names = ("dataset", "run", "pretraining", "protocol", "split")
+    turns = [turn_of(config, dict(zip(names, ("mine", *cell), strict=True))) for cell in cells]
+    assert turns == [0, 1, 2, 2, 3]
+    assert turn_of(config, {"dataset": "mine", "view": "rgb"}) is None
 
 
 def test_jobs_that_exceed_the_machine_run_alone_after_a_warning(two_videos: Workflow) -> None:

@@ -20,6 +20,8 @@ FOLDER = Path(".snakemake/journals")
 HEARTBEAT = 10.0
 #: Seconds without that after which it counts as killed. A network disk shows changes late.
 _SILENCE = 180.0
+#: Ctrl-C may end a job so many seconds before the run notes it. That job has not failed.
+_SIGNAL_DELAY = 3.0
 
 
 class State(StrEnum):
@@ -50,6 +52,7 @@ class Entry:
         log: its log.
         began: its start or submission, in seconds since 1970.
         last_words: the end of its log when it last failed; None if it never has.
+        failed: when that was.
     """
 
     rule: str
@@ -63,6 +66,7 @@ class Entry:
     log: str = ""
     began: float = 0.0
     last_words: list[str] | None = None
+    failed: float = 0.0
 
     @property
     def is_done(self) -> bool:
@@ -150,6 +154,16 @@ def _apply(event: dict[str, Any], run: Run) -> None:
         case "failure" if job:
             job.state = State.FAILED
             job.last_words = event["last_words"]
+            job.failed = event["at"]
         case "end":
             run.state = State(event["state"])
             run.last_seen = event["at"]
+            if run.state == State.STOPPED:
+                _excuse_failures(run, since=event["signal"] - _SIGNAL_DELAY)
+
+
+def _excuse_failures(run: Run, since: float) -> None:
+    for job in run.jobs.values():
+        if job.state == State.FAILED and job.failed > since:
+            job.state = State.STOPPED
+            job.last_words = None

@@ -15,7 +15,7 @@ from cocon.cli import main
 from cocon.config.schema import Hmdb51Dataset
 from cocon.datasets.public import get as module
 from cocon.datasets.public import hmdb51, kinetics400, ucf101
-from cocon.datasets.public.get import get, is_lacking
+from cocon.datasets.public.get import get, is_lacking, kept_archives, unpacked_among
 from cocon.datasets.published import Archive
 from cocon.datasets.registry import list_videos
 from cocon.files import download, read_json
@@ -146,6 +146,17 @@ def test_a_damaged_archive_is_downloaded_once_it_is_removed(hmdb: Hmdb51Dataset)
         get(hmdb)
     archive.unlink()
     assert get(hmdb)["videos"] == 6
+
+
+def test_only_what_we_have_downloaded_or_unpacked_is_spare(hmdb: Hmdb51Dataset) -> None:
+    get(hmdb, keep=True)
+    store = hmdb.videos.parent / "archives"
+    ours, theirs = kept_archives(store)
+    os.utime(theirs, (1, 1))  # as a copy that was put in the place of the download
+    assert list(kept_archives(store)) == [ours]
+    replaced, *others = videos = [hmdb.videos / name for name in HMDB_VIDEOS]
+    put(replaced, b"encoded again")
+    assert unpacked_among(store, videos) == others
 
 
 def test_a_users_video_and_archive_outlast_the_unpacking(hmdb: Hmdb51Dataset) -> None:

@@ -41,6 +41,8 @@ def test_a_checkpoint_is_neither_trained_nor_delivered() -> None:
     assert "dpc" not in goals_of(config, ["eval_demo"])[0].pretrainings
     features = evaluation.features(project, "demo", "seed1/", "dpc", "rgb")
     assert features.inputs["encoder"] == "results/demo/imported/dpc/rgb.safetensors"
+    assert project.paths.features("demo", "seed1/", "dpc", "rgb") == "results/demo/features/dpc/rgb.h5"
+    assert project.paths.features("demo", "seed1/", "random", "rgb").startswith("results/demo/seed1/")
 
 
 @pytest.mark.parametrize(
