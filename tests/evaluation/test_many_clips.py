@@ -144,6 +144,7 @@ def test_blocks_give_the_answers_of_whole_arrays(
 
 
 @pytest.mark.parametrize(("job", "copies"), MEMORY_OF_JOBS.items())
+@pytest.mark.thorough
 def test_no_job_copies_the_features(
     job: Job, copies: float, few: Stored, many: Stored, monkeypatch: pytest.MonkeyPatch
 ) -> None:

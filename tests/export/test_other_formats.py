@@ -84,6 +84,7 @@ def like_torchvision(name: str) -> Network:
     return Network(encoder=name, width=64, features=1024 if name == "s3d" else 512)
 
 
+@pytest.mark.thorough
 def test_pytorch_alone_runs_the_programs(
     checkpoint: Callable[..., Path], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -118,6 +118,7 @@ def test_the_totals_of_many_labels_leave_the_standard_output_empty(capfd: pytest
     ]
 
 
+@pytest.mark.thorough
 def test_tables_are_written_without_holding_all_timelines() -> None:
     files = [saved(f"{day}.npz", timeline(f"{day}", 400, seconds=2000)) for day in range(40)]
 

@@ -54,7 +54,7 @@
     The five kinds of project of 0.12.0, and ``cocon run tagged/ --table tags.csv`` with several labels. Each
     has one ledger of its files.
 0.20.0
-    The same six projects, with their stored defaults and models of format 12.
+    The two projects of 0.18.0, with their stored defaults, kept runs and models of format 12.
 
 The landmarks of a classifier of recordings would be most of an archive. So their number was lowered in the
 code of 0.7.0, 0.8.0 and 0.12.0 before it made these projects, as were the steps of the temporal network's

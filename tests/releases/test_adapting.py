@@ -34,6 +34,7 @@ def write_negatives(source: str) -> None:
 @pytest.mark.parametrize(
     "release", oldest_and_newest(["0.5.0", "0.13.0", "0.15.0", "0.17.0", "0.19.0", "0.20.0"])
 )
+@pytest.mark.thorough
 def test_a_model_of_clips_learns_the_labels_of_another_camera(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -82,6 +83,7 @@ def test_a_model_of_tracks_is_told_to_train_again(
     assert "cannot be adapted, since it reads only tracks, sensors" in capfd.readouterr().err
 
 
+@pytest.mark.thorough
 def test_a_model_of_recordings_knows_what_it_was_centred_on(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -22,9 +22,7 @@ TOLERANCE = 0.005
 OF_A_STEP = 0.015
 #: of the times at which scores cross a threshold, in seconds: less than half a frame
 SECONDS = 0.04
-WITH_RECORDINGS = oldest_and_newest(
-    ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.12.0", "0.19.0", "0.20.0"]
-)
+WITH_RECORDINGS = oldest_and_newest(["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.12.0", "0.19.0"])
 _TIMES = ("start", "end", "total_duration", "mean_duration", "latency")
 
 
@@ -103,8 +101,8 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
             ("0.18.0", "predict several_scores.npz", "several_predicted.csv"),
             ("0.19.0", "predict scores.npz --timeline", "timeline.csv"),
             ("0.19.0", "predict unmarked/ --model results/unmarked/model --timeline", "motifs.csv"),
-            ("0.20.0", "predict scores.npz --timeline", "timeline.csv"),
-            ("0.20.0", "predict unmarked/ --model results/unmarked/model --timeline", "motifs.csv"),
+            ("0.20.0", "predict clips/ --model results/clips/model", "labels.csv"),
+            ("0.20.0", "predict several/ --model results/several/model", "several_predicted.csv"),
         ]
     ),
 )
@@ -152,6 +150,7 @@ def test_a_model_of_recordings_gives_the_same_scores_timeline_and_bouts(tmp_path
 
 
 @pytest.mark.parametrize("release", WITH_RECORDINGS)
+@pytest.mark.thorough
 def test_a_program_that_annotates_recordings_prints_the_same(release: str, tmp_path: Path) -> None:
     """It has a process of its own, since it may load a plugin."""
     folder = unpacked(release, tmp_path)

@@ -162,12 +162,8 @@ PROJECTS = [
     ("0.19.0", MOTIFS, ""),
     ("0.19.0", PAIRED_CLIPS, BY_CLASS),
     ("0.19.0", "tagged/ --table tags.csv", ""),
-    ("0.20.0", CLIPS, ""),
-    ("0.20.0", RECORDINGS, ""),
-    ("0.20.0", TRACKS, ""),
-    ("0.20.0", MOTIFS, ""),
-    ("0.20.0", PAIRED_CLIPS, ""),
-    ("0.20.0", "tagged/ --table tags.csv", ""),
+    ("0.20.0", PATTERNS, ""),
+    ("0.20.0", "several/ --table several_labels.csv --configfile several_short.yaml", ""),
 ]
 
 
@@ -200,7 +196,7 @@ def runs_to_the_end(case: tuple[str, str, str]) -> object:
     release, command, _ = case
     if "dinov2" in command:
         return pytest.param(release, command, marks=pytest.mark.hub)
-    is_usual = (release, command) in (("0.15.0", PATTERNS), ("0.19.0", TRACKS))
+    is_usual = (release, command) == ("0.15.0", PATTERNS)
     return pytest.param(release, command, marks=() if is_usual else pytest.mark.thorough)
 
 
@@ -322,7 +318,7 @@ def test_a_new_video_is_extracted_like_its_neighbours(
     copy = grown.folder / grown.videos / f"{added}.mp4"
     copy.write_bytes(nearly(copy))
     results = grown.folder / "results" / grown.name
-    fewer_views = {later: ["rgb", "flow"] for later in ("0.15.0", "0.16.0", "0.17.0", "0.18.0")}
+    fewer_views = {later: ["rgb", "flow"] for later in ("0.15.0", "0.16.0", "0.17.0", "0.18.0", "0.20.0")}
     fewer_views["0.1.0"] = ["rgb", "pose"]
     views = fewer_views.get(release, ["rgb", "flow", "mask", "pose"])
     shards = {view: sorted((results / "shards" / view).glob("*.h5")) for view in views}
@@ -377,6 +373,7 @@ def test_a_followed_table_remembers_the_row_of_a_clip_that_has_left(
     assert set(table.read_text().splitlines()) == {*before, "wave/back.mp4,wave,train,wave/4,seen"}
 
 
+@pytest.mark.thorough
 def test_a_copy_stays_finished_and_its_videos_keep_their_times(project: Callable[[str], Project]) -> None:
     copied = project("0.6.0")
     target = f"eval_{copied.name}"

@@ -167,6 +167,7 @@ def test_a_single_stage_is_redone_by_its_name(finished) -> None:
     assert shard.read_bytes() == before, "extraction is deterministic"
 
 
+@pytest.mark.thorough
 def test_a_folder_with_a_broken_video(finished, workflow) -> None:
     """A user's own clips; one cannot be decoded: a row says so, and the accuracy says how many it covers."""
     videos = read_manifest(finished.folder / "results/demo/manifest.csv")

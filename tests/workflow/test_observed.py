@@ -98,6 +98,7 @@ def test_a_tremor_is_found_in_the_test_and_by_the_finished_model() -> None:
 
 
 @pytest.mark.usefixtures("project")
+@pytest.mark.thorough
 def test_new_files_need_neither_torch_nor_the_order_of_columns_and_animals() -> None:
     write_tracks("new/a.csv", [12, 95], order=-1, seconds=120)
     Path("new/b.csv").write_text(Path("new/a.csv").read_text().replace("nose", "snout"))

@@ -79,6 +79,7 @@ def assert_card_has_a_class_mean_only_of_its_own_split(results: Path) -> None:
 
 
 @pytest.mark.e2e
+@pytest.mark.thorough
 def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
     start(tmp_path, SMALL)
     assert "has no view 'rbg'" in said(tmp_path, f"{RUN} --model-views rbg", status=2)

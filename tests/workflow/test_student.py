@@ -39,6 +39,7 @@ def tradeoffs_of(results: Path) -> dict[str, Any]:
 
 
 @pytest.mark.e2e
+@pytest.mark.thorough
 def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

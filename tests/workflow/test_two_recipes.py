@@ -3,6 +3,8 @@
 import json
 from typing import Any
 
+import pytest
+
 from cocon.config import merged
 from tests.tiny import RECIPE, own_videos
 from tests.workflow.conftest import Workflow, jobs_in, with_keys
@@ -29,6 +31,7 @@ def prepared(workflow: Workflow) -> dict[str, Any]:
     return {"views": ["rgb", "flow"], "datasets": datasets, "recipes": recipes}
 
 
+@pytest.mark.thorough
 def test_comparisons_and_other_tests_train_nothing_again(workflow: Workflow) -> None:
     document = prepared(workflow)
     results = workflow.folder / "results"

@@ -26,6 +26,7 @@ ABSENT = "torch", "transformers", "huggingface_hub", "onnx", "safetensors", "sna
 PREDICT = "from cocon.cli import main; raise SystemExit(main())"
 
 
+@pytest.mark.thorough
 def test_a_bundle_predicts_without_torch_and_without_a_cache(
     project: Project, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -79,6 +79,7 @@ def jumps(segments: list) -> np.ndarray:
     return np.array([segment[:2] for segment in segments if segment.label == "jump"])
 
 
+@pytest.mark.thorough
 def test_one_behaviour_is_enough_and_unmarked_movement_is_background(project: tuple[Path, str]) -> None:
     _, output = project
     assert "7 events of 1 behaviour in 3 recordings; 1 min 30 s of unmarked time is background" in output
@@ -252,6 +253,7 @@ def test_a_deleted_evaluation_is_made_again(
     assert "\ninstants " not in jobs
 
 
+@pytest.mark.thorough
 def test_a_timeline_is_corrected_in_elan_and_trains_again(
     project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

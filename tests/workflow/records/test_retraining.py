@@ -36,6 +36,7 @@ def extracted() -> list[str]:
     return sorted(name for log in logs for name in re.findall(r"^\[\d+/\d+\] (\S+):", log, re.M))
 
 
+@pytest.mark.thorough
 def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     film("a", range(8))
