@@ -12,7 +12,7 @@ from cocon.commands.single_stage import keeping_users_files
 from cocon.errors import CoConError
 from cocon.files.addresses import Address, without_secrets
 from cocon.machine.exit_status import EXIT_STATUS, run
-from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS, all_commands
+from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, STUDIES, WORKFLOW_STEPS, all_commands
 from cocon.text.messages import Parser, of_command
 from cocon.text.repeated_options import uses_of_options, warn_of_replaced
 from cocon.versions import __version__
@@ -33,7 +33,7 @@ def _overview() -> str:
     commands = all_commands()
     width = max(map(len, commands))
     sections = []
-    for heading in (DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS):
+    for heading in (DAILY_USE, STUDIES, DATA_AND_HARDWARE, WORKFLOW_STEPS):
         lines = [
             f"  {name:{width}} {command.summary}"
             for name, command in commands.items()

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import cocon.cli
 import view_extractors.cli
-from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS, all_commands
+from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, STUDIES, WORKFLOW_STEPS, all_commands
 
 _WIDTH = 110
 #: The order of the commands, as in ``cocon --help``. The internal ones have no heading.
-_HEADINGS = (DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS, "")
+_HEADINGS = (DAILY_USE, STUDIES, DATA_AND_HARDWARE, WORKFLOW_STEPS, "")
 #: The introduction explains these options once.
 _COMMON_OPTIONS = {"--help", "--verbose", "--quiet", "--plugin"}
 

@@ -61,7 +61,7 @@ PIPELINE = (
     "evaluation",
     "export report workflow",
     "workflow.records workflow.setup",
-    "workflow.project",
+    "workflow.disk workflow.project",
     "workflow.stages",
     "workflow.checks",
     "planning",

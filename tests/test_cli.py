@@ -26,10 +26,12 @@ def test_the_help_begins_with_the_commands_of_daily_use(capsys: pytest.CaptureFi
     assert status == 0
     assert list(groups) == [
         "daily use",
+        "long runs and papers",
         "data and hardware",
         "steps of the workflow, which `cocon run` starts",
     ]
     assert groups["daily use"] == ["run", "predict", "adapt", "search", "suggest"]
+    assert groups["long runs and papers"] == ["status", "clean", "table", "curves"]
     assert shown(capsys) == (2, text)
 
 

@@ -80,6 +80,7 @@ def required(repository: Path, extra: str) -> dict[str, re.Match[str]]:
 def test_environment_yml_mirrors_pyproject(repository: Path) -> None:
     renamed = {
         "libarchive-c": "python-libarchive-c",
+        "matplotlib": "matplotlib-base",
         "torch": "pytorch",
         "xxhash": "python-xxhash",
     }

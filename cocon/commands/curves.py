@@ -4,7 +4,8 @@
     cocon curves --ablation ablation_methods.json --panels cocon/L_sync 'cpc/loss:Baseline' --output loss.pdf
 
 A panel is chosen by words, joined by /, and a title may follow after a colon. A panel of a training has its
-pretraining and swept values, and loss, accuracy, neighbours or a term such as L_sync. Any other has its view.
+pretraining and swept values, and loss, accuracy, neighbours or a term such as L_sync.
+With --figure, a panel has its view.
 
 With --logs, it shows whether trainings find videos of the same class. A path may be a pattern, as
 results/demo/{,seed1/}pretrain/{cpc,nce}/log.jsonl is. A training that continues stage 1 needs its logs too.
@@ -51,6 +52,8 @@ def run(args: argparse.Namespace) -> None:
     paper_figure.check_format(args.output)
     if args.ablation and args.figure == TRAINING_FIGURE:
         charts = ablation_figures.training_charts(read_ablation(args.ablation))
+        if not charts.panels:
+            log.warning("%s is empty, since the ablation has no logs of trainings", args.output)
     elif args.ablation:
         charts = ablation_figures.sweep_charts(read_ablation(args.ablation), args.figure)
     else:

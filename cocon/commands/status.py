@@ -41,7 +41,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Print the status of each living run, or else of the newest."""
     runs = read_runs()
-    if not runs:
+    if not runs and not args.json:
         raise ConfigError("no run has started jobs in this folder", "go to the folder in which you start it")
     statuses = list(map(status_of, [run for run in runs if run.is_alive] or runs[:1]))
     if args.json:

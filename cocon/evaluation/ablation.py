@@ -423,6 +423,6 @@ def read_ablation(path: Path) -> AblationResult:
     Raises:
         DatasetError: if the file is missing or of another kind.
     """
-    give = "give a .json of `cocon ablation`"
+    give = "give a file results/<dataset>/ablation_<name>.json"
     with reading(path, "file of an ablation", DatasetError, missing=give, damaged=give):
         return as_type(AblationResult, read_object(path))

@@ -7,6 +7,7 @@ from cocon.registry.report_sections import REPORT_SECTIONS
 
 #: The headings under which ``cocon --help`` lists commands.
 DAILY_USE = "daily use"
+STUDIES = "long runs and papers"
 DATA_AND_HARDWARE = "data and hardware"
 WORKFLOW_STEPS = "steps of the workflow, which `cocon run` starts"
 
@@ -37,11 +38,11 @@ COMMANDS = {
     "run": Command(
         "cocon.commands.run", DAILY_USE, "train on a folder of videos: writes a model and a report"
     ),
-    "status": Command("cocon.commands.status", DAILY_USE, "show how far a run is, and its results so far"),
+    "status": Command("cocon.commands.status", STUDIES, "show how far a run is, and its results so far"),
     "clean": Command(
-        "cocon.commands.clean", DAILY_USE, "show what takes the disk, and free what is not needed"
+        "cocon.commands.clean", STUDIES, "show what takes the disk, and free what is not needed"
     ),
-    "table": Command("cocon.commands.table", DAILY_USE, "write a paper's table of one or several ablations"),
+    "table": Command("cocon.commands.table", STUDIES, "write a paper's table of one or several ablations"),
     "data": Command(
         "cocon.commands.data", DATA_AND_HARDWARE, "download a public dataset, or check a dataset"
     ),
@@ -105,7 +106,7 @@ COMMANDS = {
     ),
     "curves": Command(
         "cocon.commands.curves",
-        DAILY_USE,
+        STUDIES,
         "draw a paper's figure of an ablation, or of some trainings",
         slow_imports=("matplotlib.figure",),
     ),

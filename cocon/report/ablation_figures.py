@@ -55,7 +55,7 @@ def sweep_charts(ablation: AblationResult, protocol: str) -> Charts:
         return " ".join([figure.method.title, *others])
 
     def place_of(figure: Figure) -> int:
-        return values.index(dict(figure.method.swept)[key])
+        return values.index(figure.method.value_of(key))
 
     panels = []
     views = ordered("view", (figure.column.view for figure in figures))
@@ -125,4 +125,6 @@ def _about(curves: Sequence[TrainingCurve]) -> str:
     sentences = [f"Means of {runs} runs; band: standard deviation." if runs > 1 else "One run each."]
     if any(curve.measure == VALIDATION_LOSS for curve in curves):
         sentences.append("Dashed: validation videos.")
+    if any(curve.measure == ACCURACY for curve in curves):
+        sentences.append("Positive first: how often the contrastive loss ranks its positive highest.")
     return " ".join([*sentences, "Losses of different pretrainings cannot be compared."])

@@ -25,6 +25,8 @@ _STYLE = Path(__file__).with_name("assets") / "column.mplstyle"
 _MARKERS = "osD^vP<>X*h"
 #: Inches. A narrower panel has no room for its ticks.
 _PANEL_WIDTH = 1.6
+#: Inches of a panel that its ticks take.
+_TICKS_WIDTH = 0.2
 #: Inches of height for the label of the x axis, and for a line of the legend.
 _LINE_HEIGHT = 0.17
 #: The width of a letter in points, as a share of the font's size.
@@ -142,7 +144,9 @@ def drawn(charts: Charts) -> Figure:
     for number, panel in enumerate(charts.panels, start=1):
         axes = figure.add_subplot(rows, columns, number, sharey=first if charts.y_title else None)
         first = first or axes
-        axes.set_title(textwrap.fill(printable(panel.title), letters // columns - 3))
+        letter_points = _LETTER * float(axes.title.get_fontsize())
+        title_letters = int(72 * (width / columns - _TICKS_WIDTH) / letter_points)
+        axes.set_title(textwrap.fill(printable(panel.title), max(1, title_letters)))
         _draw_panel(axes, panel, looks, charts.ticks)
     figure.supxlabel(printable(charts.x_title) if charts.panels else charts.caption, wrap=True)
     if charts.y_title and charts.panels:

@@ -1,15 +1,29 @@
 """Writes a table of results as LaTeX, which needs only the packages booktabs and graphicx."""
 
 import re
+import unicodedata
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
 from cocon.text.result_table import ABSENT, Entry, Row, Table
 
+
+def _name_of(letter: str) -> str:
+    return unicodedata.name(letter).split()[-1]
+
+
 #: In small type, a column of a two-column page holds about so many; a few more shrink it little.
 _LETTERS_OF_A_COLUMN = 62
+#: pdflatex has no Greek letters in text, and papers name their weights by them.
+_GREEK = {
+    **{letter: rf"$\{_name_of(letter).lower()}$" for letter in "αβγδεζηθκμνξπρστφχψω"},
+    **{letter: rf"$\{_name_of(letter).title()}$" for letter in "ΓΔΘΠΣΦΨΩ"},
+    "λ": r"$\lambda$",  # Unicode spells it "lamda"
+    "Λ": r"$\Lambda$",
+}
 _ESCAPES = str.maketrans(
     {
+        **_GREEK,
         **{character: f"\\{character}" for character in "#$%&_{}"},
         "\\": r"\textbackslash{}",
         "~": r"\textasciitilde{}",

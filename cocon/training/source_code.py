@@ -75,12 +75,18 @@ def training_code(
 
 
 def loss_fingerprint(preset: str) -> str:
-    """Return a fingerprint of the terms that a pretraining lists, and of the code of those from plugins."""
-    texts = []
-    for name in PRESETS[preset].terms:
+    """Return a fingerprint of what a pretraining computes, with the code of its plugins' terms."""
+    method = PRESETS[preset]
+    texts = [repr((method.start, sorted(method.fixed.items()), method.clips))]
+    for name in method.terms:
         part = TERMS[name].part
         texts += [name, *(sources_of(part, all_constants=False) if part else ())]
     return _fingerprint(texts)
+
+
+def is_of_loss(name: str) -> bool:
+    """Return whether an entry of a version of the code is one that :func:`loss_fingerprint` covers."""
+    return name.startswith(("the term ", "the pretraining "))
 
 
 def extractor_code(modules: Mapping[str, Sequence[str]]) -> CodeVersion:

@@ -67,7 +67,11 @@ def test_only_cells_of_the_same_setting_that_ran_stand_beside() -> None:
         ({"encoder": "r2plus1d_18"}, {"encoder": "r2plus1d_18"}, 0),
         ({"views": {"rgb": {"encoder": "s3d"}}}, {"encoder": "s3d"}, 0),
         ({"views": {"flow": {"encoder": "s3d"}}}, {}, 4),
-        ({"layers": [1, 1, 1, 1], "width": 16, "features": 128}, {"layers": [1, 1, 1, 1]}, 0),
+        (
+            {"layers": [1, 1, 1, 1], "width": 16, "features": 128},
+            {"layers": [1, 1, 1, 1], "width": 16, "features": 128},
+            0,
+        ),
     ],
 )
 def test_the_setting_of_a_data_set(network: Any, told: dict[str, Any], cells: int) -> None:

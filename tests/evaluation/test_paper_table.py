@@ -105,6 +105,17 @@ def test_a_difference_between_ablations_is_that_within_one() -> None:
     assert "its difference to Random weights" in caption
 
 
+def test_the_caption_says_if_each_recipe_has_its_own_reference() -> None:
+    files = [
+        ablation("a", {"random": 10, "cocon": 20}),
+        ablation("b", {"random": 16, "cpc": 20}, recipe="ours"),
+    ]
+    caption, lines = markdown(*files, "--columns", "rgb", "--reference", "random")
+    assert [line[16:23] for line in lines if "difference" in line] == ["| +25.0", "| +10.0"]
+    assert "difference to Random weights with the same recipe," in caption
+    assert "difference to CoCon with recipe paper," in markdown(*files, "--reference", "cocon")[0]
+
+
 def test_of_two_ablations_with_one_row_that_with_more_seeds_counts() -> None:
     files = [ablation("a", {"cocon": 20}, seeds=1), ablation("b", {"cocon": 20}, seeds=3)]
     assert markdown(*files, "--columns", "rgb")[1][1] == "| CoCon | 52.5 ± 2.5 |"

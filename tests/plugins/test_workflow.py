@@ -65,7 +65,7 @@ def test_an_edit_of_a_term_repeats_its_training_and_a_further_constant_does_not(
     file.write_text(file.read_text() + "\nMARGIN = 0.2\n")
     said = project.run("--dry-run", "eval_mine")
     assert "Nothing to be done" in said
-    assert "the term 'of_views' of more_parts.py changed" in said
+    assert "the term" not in said
     file.write_text(file.read_text().replace(".sum(1).mean()", ".mean()"))
     said = project.run("--dry-run", "eval_mine")
     assert "encoders by correlated of mine: a term of its loss was edited" in said

@@ -43,6 +43,7 @@ def test_latex_escapes_all_text() -> None:
     ]
     assert r" &  & {\scriptsize{}$[-5.0, -1.0]$} &  \\" in lines
     assert r"\label{tab:R-D_50-}\smallskip" in lines
+    assert escaped("λ=1") == r"$\lambda$=1"
     assert escaped(SPECIAL) == (
         r"{[}\#1] {*}\$x\textasciicircum{}2\textasciitilde{}\{y\}\textbackslash{}z "
         r"\textless{}a\textbar{}b\textgreater{} c-{}-d"

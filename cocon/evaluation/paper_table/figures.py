@@ -1,9 +1,10 @@
 """Finds the row and the column of each accuracy of some ablations, and gives them titles."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from cocon.config.label_amounts import ALL
 from cocon.config.schema.config import SWEPT_LABELS
 from cocon.config.sweeps import short_key
 from cocon.datasets.registry import SOURCES, source
@@ -13,6 +14,7 @@ from cocon.registry.pretrainings import PRETRAININGS
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED
 
+PRETRAINING = "pretraining"
 _VIEW_TITLES = {"rgb": "RGB", ENSEMBLE: "All views", ENSEMBLE_TRAINED: "All encoders"}
 
 
@@ -22,7 +24,7 @@ class Method:
 
     Attributes:
         pretraining: the name of its loss, or of a checkpoint.
-        swept: each swept key with its value.
+        swept: each swept key with its value, except for ``labels=all``, which changes nothing.
         recipe: the name of the recipe that has trained it.
         pretrained_on: the title of the data set of its pretraining; "" if that is always the tested one.
         title: the title of its pretraining.
@@ -36,8 +38,21 @@ class Method:
 
     @property
     def labels(self) -> str:
-        """Its swept amount of labels, or ""."""
-        return dict(self.swept).get(SWEPT_LABELS, "")
+        """Its amount of labels."""
+        return self.value_of(SWEPT_LABELS)
+
+    def value_of(self, key: str) -> str:
+        """Return its value of a swept key; "" if it has that of its recipe."""
+        return dict(self.swept).get(key, ALL if key == SWEPT_LABELS else "")
+
+    def traits(self, keys: Iterable[str]) -> dict[str, str]:
+        """Return all that tells it from other methods, by the words for it. ``keys`` are all swept ones."""
+        named = {
+            PRETRAINING: self.pretraining,
+            "recipe": self.recipe,
+            "data of the pretraining": self.pretrained_on,
+        }
+        return named | {as_title(key.rpartition(".")[2]): self.value_of(key) for key in keys}
 
 
 @dataclass(frozen=True)
@@ -159,13 +174,13 @@ def _figure(ablation: AblationResult, cell: AblationCell, is_transfer: bool) -> 
     swept = ablation.variants.get(cell.variant) or ({"variant": cell.variant} if cell.variant else {})
     method = Method(
         cell.pretraining,
-        tuple(swept.items()),
+        tuple(pair for pair in swept.items() if pair != (SWEPT_LABELS, ALL)),
         origin.recipe,
         origin.title_of(origin.trained) if is_transfer else "",
         title_of_pretraining(cell.pretraining, ablation.titles),
     )
     column = Column(origin.title_of(origin.tested), cell.protocol, cell.view, cell.nearest)
-    values = [f"{short_key(key)}={value}" for key, value in swept.items()]
+    values = [f"{short_key(key)}={value}" for key, value in ({SWEPT_LABELS: ALL} | swept).items()]
     row_words = {
         cell.pretraining,
         origin.recipe,

@@ -1,8 +1,9 @@
 """Lays out the accuracies of some ablations as one table, with the best in bold."""
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from statistics import mean
 
 from cocon.config.schema.config import SWEPT_LABELS
@@ -14,6 +15,7 @@ from cocon.evaluation.paper import SOURCES, Published, Setting, in_setting
 from cocon.evaluation.paper_table.caption import setting_of, shows_splits
 from cocon.evaluation.paper_table.choice import chosen, words_of
 from cocon.evaluation.paper_table.figures import (
+    PRETRAINING,
     Column,
     Figure,
     Method,
@@ -23,6 +25,7 @@ from cocon.evaluation.paper_table.figures import (
     title_of_view,
 )
 from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED
+from cocon.text.brace_paths import expanded
 from cocon.text.result_table import ABSENT, Entry, Row, Table
 
 
@@ -34,7 +37,7 @@ class Wishes:
         rows: the methods; by default all.
         columns: by default all but those of R@5 and further ones.
         reference: the row to which each other gets its difference; "" for none. If these words stand for
-            several rows, each is compared with the one that is most like it.
+            several rows, such as one of each recipe, a row is compared with that of its own.
         intervals: whether the differences have their 95 % intervals.
         published: whether the published figures of the same setting follow the rows.
     """
@@ -74,6 +77,7 @@ class _Layout:
         self._words: dict[Method, set[str]] = defaultdict(set)
         for figure in figures:
             self._words[figure.method] |= figure.row_words
+        self._swept_keys = list(dict.fromkeys(key for method in self._words for key, _ in method.swept))
         self._methods = chosen(wishes.rows, self._words, "row") if wishes.rows else self._all_methods()
         self._columns = self._chosen_columns([figure for figure in figures if figure.method in self._methods])
         self._figures = [
@@ -121,11 +125,16 @@ class _Layout:
         words: dict[Column, set[str]] = defaultdict(set)
         for figure in sorted(figures, key=position):
             words[figure.column] |= figure.column_words
-        choices = [
-            choice if any(word.startswith("R@") for word in words_of(choice)) else f"R@1/{choice}"
-            for choice in self._wishes.columns
-        ]
-        return chosen(choices or ["R@1"], words, "column")
+        wishes = self._wishes.columns
+        if not wishes:
+            return {column: "" for column in words if column.nearest == 1}
+        columns: dict[Column, str] = {}
+        for choice in expanded(wishes):
+            names_rank = any(word.startswith("R@") for word in words_of(choice))
+            offered = {column: its for column, its in words.items() if names_rank or column.nearest == 1}
+            for column, title in chosen([choice], offered, "column").items():
+                columns.setdefault(column, title)
+        return columns
 
     def _label_columns(self) -> dict[str, Callable[[Method], str]]:
         """Return the columns that tell the rows apart, each with the function that gives a row's text."""
@@ -139,13 +148,11 @@ class _Layout:
             columns["Pretrained on"] = lambda method: method.pretrained_on
         for key in dict.fromkeys(key for method in untitled for key, _ in method.swept):
             heading = as_title(" ".join(key.split(".")[-2:])).capitalize()
-            columns[heading] = lambda method, key=key: self._swept_value(method, key)  # type: ignore[misc]
+            columns[heading] = partial(self._swept_value, key)
         return columns
 
-    def _swept_value(self, method: Method, key: str) -> str:
-        return (
-            labels_shown(self._of_row(method)[0]) if key == SWEPT_LABELS else dict(method.swept).get(key, "")
-        )
+    def _swept_value(self, key: str, method: Method) -> str:
+        return labels_shown(self._of_row(method)[0]) if key == SWEPT_LABELS else method.value_of(key)
 
     def _levels(self) -> list[list[str]]:
         """Return four texts for each column, a line for each: data set, protocol, view and measure."""
@@ -204,10 +211,18 @@ class _Layout:
         return list(chosen([self._wishes.reference], self._words, "row")) if self._wishes.reference else []
 
     def _reference_of(self, method: Method) -> Method | None:
+        """Return the reference that has the method's value of each trait in which the references differ."""
         references = self._references()
-        if not references or method in references:
-            return None
-        return max(references, key=lambda other: len(self._words[other] & self._words[method]))
+        traits = method.traits(self._swept_keys)
+        for other in () if method in references else references:
+            if all(other.traits(self._swept_keys)[name] == traits[name] for name in self._varied(references)):
+                return other
+        return None
+
+    def _varied(self, methods: Iterable[Method]) -> list[str]:
+        """Return the traits in which some methods differ."""
+        first, *others = (method.traits(self._swept_keys) for method in methods)
+        return [name for name in first if any(other[name] != first[name] for other in others)]
 
     def _difference(self, method: Method, reference: Method, column: Column) -> Entry:
         if (method, column) not in self._all or (reference, column) not in self._all:
@@ -229,22 +244,21 @@ class _Layout:
 
     def _about_differences(self) -> str:
         references = self._references()
-        texts = [{text_of(method) for method in references} for text_of in self._texts_of_any_row()]
-        name = ", ".join(filter(None, (text.pop() for text in texts if len(text) == 1)))
+        first = references[0]
+        varied = self._varied(references)
+        own_title = self._methods.get(first, "") if len(references) == 1 else ""
+        traits = first.traits(self._swept_keys)
+        telling = [name for name in self._varied(self._words) if name not in (PRETRAINING, *varied)]
+        details = [f"{name} {as_title(traits[name])}" for name in telling if traits[name] and not own_title]
+        details += [f"the same {name}" for name in varied]
+        name = own_title or ("the row" if PRETRAINING in varied else first.title)
+        if details:
+            name += f" with {' and '.join(details)}"
         interval = ", with its 95 % interval" if self._wishes.intervals else ""
         return (
             f"Below a figure stands its difference to {name}, paired on the test videos{interval}. "
             "*: the 95 % interval excludes 0, and p < 0.05."
         )
-
-    def _texts_of_any_row(self) -> Iterator[Callable[[Method], str]]:
-        """Yield the functions that name a row, which need not be among the chosen ones."""
-        yield lambda method: self._methods.get(method) or method.title
-        if "Recipe" in self._labels:
-            yield lambda method: f"recipe {as_title(method.recipe)}"
-        for key in dict.fromkeys(key for method in self._words for key, _ in method.swept):
-            name = as_title(key.rpartition(".")[2])
-            yield lambda method, key=key, name=name: f"{name} {dict(method.swept).get(key, '')}"  # type: ignore[misc]
 
     # -------------------------------------------------------------------------------- baselines
 

@@ -72,7 +72,8 @@ def _videos_by_store(datasets: Sequence[Path]) -> dict[Path, set[Path]]:
         with suppress(CoConError):
             for video in read_manifest(dataset / "manifest.csv"):
                 # data/<name>/videos/<class>/<file>
-                by_store.setdefault(video.path.parent.parent.with_name("archives"), set()).add(video.path)
+                store = video.path.parent.parent.parent / "archives"
+                by_store.setdefault(store, set()).add(video.path)
     return by_store
 
 

@@ -24,7 +24,7 @@ from typing import Any
 from cocon.config import flat, merged
 from cocon.config.keys_read import Document, defaults_of, differences
 from cocon.files import full_disk_named
-from cocon.training.source_code import CodeVersion, edited_folders, upgraded
+from cocon.training.source_code import CodeVersion, edited_folders, is_of_loss, upgraded
 from cocon.workflow.jobs import GIVEN_ENCODERS, LABELLED_VIDEOS, PLUGIN_LOSS, Job
 
 FOLDER = "made"
@@ -138,7 +138,10 @@ class Records:
         """Return the folders of source code that were edited since a job's results were made."""
         if not job.code:
             return []
-        return edited_folders(self.code(job), job.code)
+        edited = edited_folders(self.code(job), job.code)
+        if edited and PLUGIN_LOSS in self.settings(job):  # it knows better, and ignores a title
+            return [name for name in edited if not is_of_loss(name)]
+        return edited
 
     def code(self, job: Job) -> CodeVersion:
         """Return the version of the source code that a job's results were made with."""

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from cocon.cli import main
+from cocon.datasets.manifest import Video, write_manifest
 from cocon.files import write_text
 from cocon.files.locks import hold
 from tests.workflow.watch.test_status import NOW, journal, waiting
@@ -31,6 +32,7 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Path(".snakemake").mkdir()
     for name in ALL:
         write_text(MINE / name, "x" * 1_000_000)
+    write_manifest(MINE / "manifest.csv", [Video("a", Path("videos/a.mp4"), "x", "a", {"1": "train"})])
 
 
 def deleted_by(*options: str) -> set[str]:
