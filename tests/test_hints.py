@@ -34,6 +34,7 @@ SHOWN_BY = {
     "cocon/datasets/public/": "data",
     "cocon/datasets/time_columns.py": "run predict embed",
     "cocon/evaluation/fuse_files.py": "ensemble",
+    "cocon/evaluation/paper_table/": "table",
     "cocon/export/": "export",
     "cocon/features/clips/": "features",
     "cocon/files/written.py": "run predict embed",

@@ -97,8 +97,8 @@ def _offers(spare: Mapping[str, Sequence[Path]]) -> Iterator[str]:
         lines.append(f"{'':<23}cost: {KINDS[name].cost}")
     yield "\n".join(lines)
     cheap = [name for name in found if name in _CHEAP]
-    hints = [f"`cocon clean --delete` deletes {listed(cheap, quoted=False)}."] if cheap else []
-    hints += [f"`cocon clean --delete {name}` deletes {name}." for name in found if name not in cheap]
+    hints = [f"Add `--delete` to delete {listed(cheap, quoted=False)}."] if cheap else []
+    hints += [f"Add `--delete {name}` to delete {name}." for name in found if name not in cheap]
     yield "\n".join(hints)
 
 

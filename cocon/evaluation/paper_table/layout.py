@@ -232,7 +232,7 @@ class _Layout:
         if not mine or not theirs:
             raise DatasetError(
                 "an ablation has not kept its hits, which paired differences need",
-                "add `--forcerun compare` to its command once, which takes seconds",
+                "add `--forcerun compare` to its snakemake command once, which takes seconds",
             )
         groups = {
             video: name for videos in pair[0].ablation.tested.values() for video, name in videos.items()
