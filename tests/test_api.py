@@ -70,6 +70,7 @@ def state() -> list[object]:
 
 
 @pytest.mark.e2e
+@pytest.mark.thorough
 def test_every_public_docstring_has_an_example_that_holds() -> None:
     found = {
         test.name.removeprefix("cocon.api."): test
