@@ -237,7 +237,7 @@ def test_from_videos_to_the_table(workflow: Workflow) -> None:
     output = workflow.run("ablation_a")
     jobs = jobs_in(output)
     assert (jobs["extract"], jobs["pretrain_stage1"], jobs["pretrain_stage2"]) == (3, 3, 2)
-    assert "difference to CoCon with bound 20, paired on the test videos" in output
+    assert "difference to CoCon with bound 20, paired on the test videos" in " ".join(output.split())
 
     variant = workflow.folder / "results" / variant_name("mine", {"extraction.flow.bound": 2})
     assert load_network(variant / "pretrain/cocon/flow.safetensors")[1].extra["extraction"]["bound"] == 2
