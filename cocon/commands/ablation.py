@@ -169,8 +169,9 @@ def _pretrainings(ablation: AblationResult) -> list[str]:
 def _fewer_labels(ablation: AblationResult, videos: Sequence[Video]) -> dict[str, tuple[int, int]]:
     """Return the true labels per class, for each swept number that some class does not have."""
     amounts = {values[SWEPT_LABELS] for values in ablation.variants.values() if SWEPT_LABELS in values}
-    found = {amount: labels_if_fewer(videos, ablation.cells[0].splits, amount) for amount in sorted(amounts)}
-    return {amount: counts for amount, counts in found.items() if counts}
+    splits = ablation.cells[0].splits
+    counts_by_amount = {amount: labels_if_fewer(videos, splits, amount) for amount in sorted(amounts)}
+    return {amount: counts for amount, counts in counts_by_amount.items() if counts}
 
 
 def _check_references(references: Sequence[str], ablation: AblationResult) -> None:

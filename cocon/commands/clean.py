@@ -40,8 +40,8 @@ def run(args: argparse.Namespace) -> None:
             f"no run in this folder has results in {args.results}",
             "go to the folder in which you start your runs, and give --results if they write elsewhere",
         )
-    # A run that was killed cannot have cancelled its jobs on a cluster. The next one does.
     runs = read_runs()
+    # A run that was killed cannot have cancelled its jobs on a cluster. The next one does.
     orphans = [run for run in runs[:1] if run.is_cluster and run.state == State.KILLED]
     used = {name for run in runs if run.is_alive or run in orphans for name in (*run.datasets, SHARED)}
     if args.delete is None:
@@ -87,20 +87,22 @@ def _usage(datasets: Sequence[Path]) -> str:
 
 
 def _offers(spare: Mapping[str, Sequence[Path]]) -> Iterator[str]:
-    found = [name for name, files in spare.items() if files]
-    if not found:
+    kinds = [name for name, files in spare.items() if files]
+    if not kinds:
         yield "Nothing can be freed now."
         return
     lines = ["No result depends on these:"]
-    for name in found:
+    for name in kinds:
         lines.append(f"  {name:<11}{_size(bytes_of(spare[name])):>8}  {KINDS[name].what}")
         lines.append(f"{'':<23}cost: {KINDS[name].cost}")
     yield "\n".join(lines)
-    cheap = [name for name in found if name in _CHEAP]
+    cheap = [name for name in kinds if name in _CHEAP]
     hints = [f"Add `--delete` to delete {listed(cheap, quoted=False)}."] if cheap else []
-    hints += [f"Add `--delete {name}` to delete {name}." for name in found if name not in cheap]
+    hints += [f"Add `--delete {name}` to delete {name}." for name in kinds if name not in cheap]
     yield "\n".join(hints)
 
 
 def _size(size: int) -> str:
-    return "" if not size else size_in_words(size) if size >= 1e6 else "<1 MB"
+    if not size:
+        return ""
+    return size_in_words(size) if size >= 1e6 else "<1 MB"

@@ -80,7 +80,8 @@ def _headline(status: Document) -> str:
         return f"{running} The other jobs are planned after the download."
     left = roughly(status["seconds_left"])
     if not status["not_measured"]:
-        return f"{running} About {left} left{', and the waits in the queue' * status['is_cluster']}."
+        queue = ", and the waits in the queue" if status["is_cluster"] else ""
+        return f"{running} About {left} left{queue}."
     unknown = listed(status["not_measured"], quoted=False)
     return f"{running} More than {left} left; no speed has been measured yet for: {unknown}."
 

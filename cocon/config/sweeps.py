@@ -87,6 +87,11 @@ def variant_name(dataset: str, changes: Changes) -> str:
     return f"{dataset}+{readable}_{fingerprint(ordered)[:6]}"
 
 
+def without_variant(name: str) -> str:
+    """Return the data set in a name that :func:`variant_name` has made; any other name stays as it is."""
+    return name.partition("+")[0]
+
+
 def add_variants(config: Config) -> None:
     """Add the variants of all sweeps to the data sets. An ablation with a faulty sweep is set aside."""
     for name, ablation in list(config.ablations.items()):

@@ -48,12 +48,12 @@ class GpuWork:
         return backend_named(view, backend_of(config.recipe_of(self.wildcards["dataset"]), view)).gpu_part
 
 
-def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: logging.Logger) -> None:
+def prepare_gpus(project: Project, survey: Survey, work: Sequence[GpuWork], log: logging.Logger) -> None:
     """Name the device, hide GPUs that do not work, and test the others for the planned jobs.
 
     Args:
         project: the project of the run.
-        found: the GPUs of this machine.
+        survey: the GPUs of this machine.
         work: the jobs that ask for one.
         log: Snakemake's logger, which does not fill in ``%s``.
 
@@ -63,25 +63,25 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
     config = project.config
     required = config.device == "cuda"
     if required and work:
-        found.require()
-    if found.problem:
-        log.warning(found.warning)
-    if found.cards or not found.problem:
-        log.info(f"device: {found}", extra={"device": True})
+        survey.require()
+    if survey.problem:
+        log.warning(survey.warning)
+    if survey.cards or not survey.problem:
+        log.info(f"device: {survey}", extra={"device": True})
     parts = dict.fromkeys((job.part(config) for job in work), required)
     parts |= {job.part(config): True for job in work if job.insists(project)}
     os.environ.update(device_order())  # as in the survey
-    idle = [card for card in found.cards if card.free >= card.used]
-    if found.cards and work and not idle:
+    idle = [card for card in survey.cards if card.free >= card.used]
+    if survey.cards and work and not idle:
         log.warning("other programs fill most of the GPU; a job waits for room, and its log names them")
     faulty = {part: _faulty_cards(part, idle, log, required=insists) for part, insists in parts.items()}
-    sound = tuple(card for card in found.cards if not any(card in cards for cards in faulty.values()))
-    found = replace(found, cards=sound or found.cards)
-    found.hide_unusable()
-    if found.cards and found.cards[0] not in faulty.get("training", ()) and check.is_on():
+    sound = tuple(card for card in survey.cards if not any(card in cards for cards in faulty.values()))
+    survey = replace(survey, cards=sound or survey.cards)
+    survey.hide_unusable()
+    if survey.cards and survey.cards[0] not in faulty.get("training", ()) and check.is_on():
         # A job leases the largest cards if the others are too small.
         together = max(config.jobs.pretrain_stage1.gpus, config.jobs.pretrain_stage2.gpus)
-        card = sorted(found.cards, key=lambda card: card.memory)[-together:][0]
+        card = sorted(survey.cards, key=lambda card: card.memory)[-together:][0]
         for dataset in dict.fromkeys(job.wildcards.get("dataset", "") for job in work):
             dataset_work = [job for job in work if job.wildcards.get("dataset") == dataset]
             need = _need(project, dataset, dataset_work, card)

@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from cocon.config.sweeps import without_variant
 from cocon.datasets.manifest import dataset_name
 from cocon.errors import ConfigError
 from cocon.files import full_disk_named
@@ -55,7 +56,7 @@ def run_name(training: str, manifest: Path, file: Path, seed: int) -> str:
         file: the log. That of a sweep's variant lies in the folder ``<data set>+<variant>``.
         seed: the seed of the training.
     """
-    dataset = dataset_name(manifest).partition("+")[0]
+    dataset = without_variant(dataset_name(manifest))
     variants = (folder for folder in file.parts if folder.startswith(f"{dataset}+"))
     return f"{next(variants, dataset)} {training} seed {seed}"
 

@@ -38,7 +38,7 @@ class Method:
 
     @property
     def labels(self) -> str:
-        """Its amount of labels."""
+        """The number of labels that the sweep gives this method."""
         return self.value_of(SWEPT_LABELS)
 
     def value_of(self, key: str) -> str:
@@ -92,7 +92,7 @@ class Origin:
 
     @property
     def section(self) -> Mapping[str, Any]:
-        """Its entry under ``ablations``."""
+        """The settings of this ablation, which stand under the key ``ablations``."""
         return next(iter(self.settings.get("ablations", {}).values()), {})
 
     @property

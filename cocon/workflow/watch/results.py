@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from cocon.config.sweeps import without_variant
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CoConError
 from cocon.evaluation.accuracy_table import grouped
@@ -44,9 +45,10 @@ def results_of(run: Run) -> Iterator[Results]:
     by_dataset = grouped(jobs, lambda job: job.dataset)
     for dataset, its_jobs in sorted(by_dataset.items()):
         # The variants of a sweep have their table in the folder of their data set.
-        tables = [job for job in by_dataset.get(dataset.partition("+")[0], ()) if job.rule in TABLE_RULES]
+        original = without_variant(dataset)
+        tables = [job for job in by_dataset.get(original, ()) if job.rule in TABLE_RULES]
         if tables and all(job.is_done for job in tables):
-            if "+" not in dataset:
+            if dataset == original:
                 yield Results(dataset, _final_rows(tables), [job.result for job in tables])
         elif gate := run.gates.get(dataset):
             metrics = [job for job in its_jobs if job.rule in METRICS_RULES]

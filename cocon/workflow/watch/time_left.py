@@ -28,6 +28,11 @@ _LIKENESSES: tuple[Callable[[Entry], tuple[str, ...]], ...] = (
 )
 
 
+def _likeness_keys(job: Entry) -> list[tuple[object, ...]]:
+    """Return the keys that a job shares with similar jobs, from the most alike to the least."""
+    return [(level, *likeness(job)) for level, likeness in enumerate(_LIKENESSES)]
+
+
 class _Cost(NamedTuple):
     """The seconds of a job, and those for which it would take the whole machine."""
 
@@ -44,8 +49,8 @@ class Speeds:
         self._alike: dict[tuple[object, ...], list[Entry]] = {}
         for job in run.jobs.values():
             if job.state in (State.DONE, State.RUNNING):
-                for level, likeness in enumerate(_LIKENESSES):
-                    self._alike.setdefault((level, *likeness(job)), []).append(job)
+                for key in _likeness_keys(job):
+                    self._alike.setdefault(key, []).append(job)
         self._seconds_of_alike = cache(self._mean_seconds)
         self._of_trial = cache(self._cost_in_trial)
 
@@ -76,8 +81,8 @@ class Speeds:
         is_running = job.state == State.RUNNING
         seconds = self.left_by_log(job) if is_running else None
         if seconds is None:
-            keys = ((level, *likeness(job)) for level, likeness in enumerate(_LIKENESSES))
-            seconds = next((found for key in keys if (found := self._seconds_of_alike(key))), None)
+            means = map(self._seconds_of_alike, _likeness_keys(job))
+            seconds = next(filter(None, means), None)
             if seconds is None:
                 return self._of_trial(job.rule)
             seconds = max(0.0, seconds - (self._now - job.began)) if is_running else seconds
