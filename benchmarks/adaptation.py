@@ -37,12 +37,12 @@ from cocon.classifiers.clips.adaptation import UNLABELLED, adapt_classifiers
 from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.classifiers.clips.training_set import TrainingSet
-from cocon.datasets.inputs import videos_from
 from cocon.errors import DatasetError
 from cocon.features.clips.table import Features
 from cocon.files.checked import read_npz
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.chunked_windows import concatenated
+from cocon.own.tables.inputs import videos_from
 from cocon.text.terminal import aligned
 
 UNADAPTED = "accuracy without adapting"

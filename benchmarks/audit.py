@@ -32,10 +32,10 @@ import cv2
 import numpy as np
 
 from cocon.commands.arguments import parse_inputs
+from cocon.datasets.copies import FRAMES, find_copies, signature
 from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import read_manifest, splits_of
-from cocon.datasets.own.copies import FRAMES, find_copies, signature
-from cocon.datasets.own.scenes import colour_histogram
+from cocon.datasets.scenes import colour_histogram
 from cocon.evaluation.duplicates import spaced_frames
 from cocon.evaluation.label_quality import held_out_probabilities, label_issues
 from cocon.evaluation.same_scene import Scenes

@@ -16,7 +16,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from cocon.classifiers.clips.direction import oriented
-from cocon.datasets.labels.sets import cell_of
+from cocon.datasets.label_sets import cell_of
 from cocon.datasets.manifest import Video, read_manifest, splits_of
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.multi_label import LabelScores, MultiLabelResult

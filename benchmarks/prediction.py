@@ -31,13 +31,13 @@ import psutil
 import cocon
 from benchmarks.growing import cpu_seconds_of_children
 from cocon.data.reader import read_windows
-from cocon.datasets.inputs import videos_from
 from cocon.export.parameters import settings_of
 from cocon.features.clips.selection import stored_views
 from cocon.inference.saved_model.load import Model
 from cocon.inference.saved_model.onnx_files import Encodes, verified_onnx
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.onnx_encoder import OnnxEncoder
+from cocon.own.tables.inputs import videos_from
 from cocon.video import open_video
 from view_extractors.base import EARLY_SIDE, Resources, instants_for, network_key, work_of
 from view_extractors.registry import trained_extractor

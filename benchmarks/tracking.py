@@ -19,10 +19,10 @@ import cv2
 import numpy as np
 
 from cocon.config.schema import Clip
-from cocon.datasets.inputs import videos_from
 from cocon.inference.persons.person import Person
 from cocon.inference.persons.scene import find_persons
 from cocon.inference.views.features import FeatureExtractor
+from cocon.own.tables.inputs import videos_from
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.truth import Truth
 from cocon.text.terminal import aligned

@@ -21,13 +21,7 @@ from sklearn.utils.validation import check_is_fitted
 
 from cocon.config import merged
 from cocon.config.schema import Columns
-from cocon.datasets.given_views import Folders, GivenViews, Rates
-from cocon.datasets.inputs import PathLike, Videos, listed_videos, unique_videos
-from cocon.datasets.labels.folders import with_folder_labels
-from cocon.datasets.labels.for_model import ModelReader
-from cocon.datasets.labels.for_training import SeveralLabelsError, TrainingReader
-from cocon.datasets.labels.sets import SEPARATOR, cell_of, indicators
-from cocon.datasets.labels.values import labels_to_learn, per_video
+from cocon.datasets.label_sets import SEPARATOR, cell_of, indicators
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.inference.adaptation.adapt import adapt_model
@@ -63,6 +57,13 @@ from cocon.inference.views.published import published_features
 from cocon.installation import require_training
 from cocon.machine.host import available_cores
 from cocon.migrations import pickles
+from cocon.own.labels.folders import with_folder_labels
+from cocon.own.labels.for_model import ModelReader
+from cocon.own.labels.for_training import SeveralLabelsError, TrainingReader
+from cocon.own.labels.values import labels_to_learn, per_video
+from cocon.own.partners.given_views import Folders, GivenViews, Rates
+from cocon.own.setup.fit import origin_of, trained
+from cocon.own.tables.inputs import PathLike, Videos, listed_videos, unique_videos
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
@@ -70,7 +71,6 @@ from cocon.text.words import counted
 from cocon.timelines.prediction.scores import Segment, check_decoding
 from cocon.timelines.prediction.true_events import true_events
 from cocon.workflow.records.times import ResultTimes
-from cocon.workflow.setup.fit import origin_of, trained
 
 log = logging.getLogger(__name__)
 pickles.register_stored_modules()

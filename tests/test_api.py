@@ -23,9 +23,9 @@ from sklearn.preprocessing import FunctionTransformer
 
 import cocon
 from cocon import api
-from cocon.datasets.inputs import listed_videos
-from cocon.datasets.labels.values import per_video
 from cocon.errors import CoConError, ConfigError, DatasetError
+from cocon.own.labels.values import per_video
+from cocon.own.tables.inputs import listed_videos
 from tests import warm
 from tests.inference.project import write_video
 from tests.tables import read_csv

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.own.folder import list_videos
+from cocon.own.folder.listing import list_videos
 from cocon.shards import Shard
 from cocon.shards.codecs import PictureCodec, encode_as
 from tests import warm

@@ -22,10 +22,10 @@ from cocon.text.repeated_options import AppendByKey
 if TYPE_CHECKING:
     from cocon.config.schema import Config
     from cocon.config.schema.training import Workers
-    from cocon.datasets.given_views import GivenViews
-    from cocon.datasets.labels.reader import LabelReader
     from cocon.datasets.manifest import Video
     from cocon.evaluation.gate import Gate
+    from cocon.own.labels.reader import LabelReader
+    from cocon.own.partners.given_views import GivenViews
 
 log = logging.getLogger(__name__)
 
@@ -76,7 +76,7 @@ def videos_of(
 ) -> list[Video]:
     """Return the videos of the named files, folders and tables. ``--column`` and ``labels`` read tables."""
     from cocon.config.schema import Columns
-    from cocon.datasets.inputs import videos_from
+    from cocon.own.tables.inputs import videos_from
 
     videos = videos_from(
         args.videos, columns=Columns().changed_by(columns_of(args)), signals=signals, labels=labels
@@ -332,7 +332,7 @@ def _name_before_value(text: str) -> str:
 
 def views_of(args: argparse.Namespace) -> GivenViews:
     """Return the tracks and sensors of the command line; raises ConfigError for a malformed option."""
-    from cocon.datasets.given_views import GivenViews
+    from cocon.own.partners.given_views import GivenViews
 
     def folders(option: str) -> dict[str, Path]:
         by_name: dict[str, Path] = {}

@@ -36,11 +36,11 @@ import logging
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset, Dataset
 from cocon.datasets.elsewhere import stand_ins_of
+from cocon.datasets.equal_files import with_copies_marked
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, members_of, states_of, table_of, tracked
 from cocon.datasets.known.original_times import results_around, use_original_states
 from cocon.datasets.manifest import Video, glance, write_manifest
-from cocon.datasets.own.equal_files import with_copies_marked
 from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
 from cocon.datasets.shard_lists import read_shard_list, second_videos_to_extract

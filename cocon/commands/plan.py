@@ -42,7 +42,7 @@ def run(args: argparse.Namespace) -> None:
     from cocon.planning.training_steps import measure_steps
     from cocon.planning.trial import add_stored_speeds
     from cocon.training.devices import world
-    from cocon.workflow.setup.backend_choice import choose_backends
+    from cocon.workflow.backend_choice import choose_backends
 
     if args.cpus < 1 or args.gpus < 0 or args.gpu_tflops <= 0:
         raise ConfigError("--cpus must be at least 1, --gpus at least 0, and --gpu-tflops positive")

@@ -24,11 +24,8 @@ from cocon.commands.arguments import (
     view_names,
     views_of,
 )
-from cocon.commands.run_comparison import note_first_accuracy
-from cocon.commands.run_guide import Choices, guide_for
 from cocon.commands.run_outcome import say_outcome
 from cocon.commands.run_progress import Progress, errors_held_back, register, single_jobs_held_back
-from cocon.commands.run_settings import data_sets_of, new_defaults, with_settings_of_targets
 from cocon.commands.snakemake_call import parse_options, run_snakemake
 from cocon.config import PROGRAM
 from cocon.config.schema.datasets import USUAL_MOTIFS
@@ -39,11 +36,14 @@ from cocon.installation import require_training
 from cocon.machine.exit_status import stops_raised_again
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
+from cocon.own.commands.run_comparison import note_first_accuracy
+from cocon.own.commands.run_guide import Choices, guide_for
+from cocon.own.commands.run_settings import data_sets_of, new_defaults, with_settings_of_targets
+from cocon.own.setup.fit import CALLED_BY_FIT
+from cocon.own.setup.recipe_choice import PUBLISHED_MODELS
 from cocon.system import end_with_parent
 from cocon.text.messages import level
 from cocon.text.repeated_options import Use, uses_of_options, warn_of_replaced
-from cocon.workflow.setup.fit import CALLED_BY_FIT
-from cocon.workflow.setup.recipe_choice import PUBLISHED_MODELS
 
 _EPILOG = """targets, for a dataset NAME of the settings:
   eval_NAME          accuracies and the report

@@ -10,17 +10,17 @@ from pathlib import Path
 from pkgutil import resolve_name
 
 from cocon.commands.plugin_option import plugin_options
-from cocon.commands.run_account import account_for_files
-from cocon.commands.run_comparison import compare_accuracy
-from cocon.commands.run_guide import guide_for
 from cocon.commands.run_progress import Progress
-from cocon.commands.run_settings import data_sets_of
 from cocon.commands.summary import say_results
 from cocon.config.schema import Config
-from cocon.datasets.own.unlabelled import takes_any_table
+from cocon.datasets.unlabelled import takes_any_table
 from cocon.errors import CoConError
 from cocon.evaluation.summary import read_summary
 from cocon.files import read_json
+from cocon.own.commands.run_account import account_for_files
+from cocon.own.commands.run_comparison import compare_accuracy
+from cocon.own.commands.run_guide import guide_for
+from cocon.own.commands.run_settings import data_sets_of
 from cocon.registry.forms import CLIPS, form_named
 from cocon.registry.views import view_named
 from cocon.text.terminal import say

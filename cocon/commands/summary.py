@@ -17,8 +17,8 @@ from cocon.commands.arguments import add_table_files, gate_of
 from cocon.config.advised_commands import run_command
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
+from cocon.datasets.equal_files import notes_on_copies
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
-from cocon.datasets.own.equal_files import notes_on_copies
 from cocon.datasets.split_checks import divided_groups
 from cocon.datasets.splits import ON_VALIDATION
 from cocon.errors import ConfigError

@@ -1,6 +1,6 @@
 """The backends of mask and pose that were chosen for a data set, stored in its ``backends.yaml``.
 
-:mod:`cocon.workflow.setup` makes the choice once, by what the machine can run. From then on it is
+:mod:`cocon.workflow.backend_choice` makes the choice once, by what the machine can run. From then on it is
 read from here, so that another machine does not extract the views again. A recipe that names a backend
 overrides it.
 """

@@ -5,7 +5,7 @@ A key has the value of the last of these that sets it:
 1. the defaults of the schema;
 2. the files that are included, such as those with our recipes;
 3. ``config.yaml``, see :func:`first_file`;
-4. the settings that were written for a new project, see :mod:`cocon.workflow.setup.new_project`;
+4. the settings that were written for a new project, see :mod:`cocon.own.setup.new_project`;
 5. the files of ``--configfile``;
 6. ``--config``, or the ``settings`` of ``fit``.
 

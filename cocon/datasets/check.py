@@ -14,8 +14,9 @@ from typing import Any
 import numpy as np
 
 from cocon.datasets import registry
+from cocon.datasets.copies import find_copies, signature
 from cocon.datasets.findings import about_observed_views, find, named
-from cocon.datasets.labels.counts import videos_by_label
+from cocon.datasets.label_counts import videos_by_label
 from cocon.datasets.manifest import (
     MISSING,
     OK,
@@ -28,9 +29,7 @@ from cocon.datasets.manifest import (
     glance,
     write_manifest,
 )
-from cocon.datasets.own.copies import find_copies, signature
-from cocon.datasets.own.ranges import by_file, check_ends
-from cocon.datasets.own.recordings import small_frames
+from cocon.datasets.ranges import by_file, check_ends
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
 from cocon.files import (
@@ -42,6 +41,7 @@ from cocon.files import (
     sha256_of,
 )
 from cocon.machine.workers import in_processes
+from cocon.own.split.recordings import small_frames
 from cocon.shards.format import FileState
 from cocon.text.progress import READING, progress_of
 from cocon.text.terminal import printable, say

@@ -15,22 +15,22 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from cocon.datasets.frame_folders import reading_of
-from cocon.datasets.labels.sets import every_label
+from cocon.datasets.label_sets import every_label
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
-from cocon.datasets.own.layout import LAYOUTS
-from cocon.datasets.own.likely_files import with_likely_file
-from cocon.datasets.own.ranges import check_ends, overlapping
-from cocon.datasets.own.table_survey import notes_on_table
-from cocon.datasets.own.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.datasets.public.other_names import hint_on_other_names
 from cocon.datasets.published import archive_folder
+from cocon.datasets.ranges import check_ends, overlapping
 from cocon.datasets.registry import is_part, source
 from cocon.datasets.split_checks import check_labels, divided_groups, untested_classes
 from cocon.datasets.splits import evaluated_splits, pretraining_splits, pretraining_videos
+from cocon.datasets.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import stands_in
 from cocon.files.videos import left_out_in_words, videos_below
+from cocon.own.tables.layout import LAYOUTS
+from cocon.own.tables.likely_files import with_likely_file
+from cocon.own.tables.table_survey import notes_on_table
 from cocon.registry.forms import CLIPS
 from cocon.shards.format import FileState
 from cocon.shards.ranges import chunk_of

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+from cocon.datasets.equal_files import counted_once
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, videos_of
-from cocon.datasets.own.equal_files import counted_once
 from cocon.errors import DatasetError
 from cocon.text.terminal import printable
 

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.manifest import UNUSED, Video
-from cocon.datasets.own.unlabelled import has_report
 from cocon.datasets.split_checks import check_labels
 from cocon.datasets.splits import pretraining_videos, with_labels_to_choose_by
+from cocon.datasets.unlabelled import has_report
 from cocon.errors import ConfigError
 
 if TYPE_CHECKING:
-    from cocon.datasets.own.observed import ObservedFiles
-    from cocon.datasets.partners.names import Naming
+    from cocon.datasets.partner_names import Naming
+    from cocon.own.partners.observed import ObservedFiles
 
 
 @dataclass(frozen=True)
@@ -31,7 +31,7 @@ class Listing:
         second_videos: by the name of their view, the file that belongs to each video's file.
         namings: how the files of each observed view are named.
         unfilmed: by the name of a second camera, the ids of the ranges that its file does not reach.
-        set_aside: the ids that :mod:`wait for the test <cocon.datasets.known.set_aside>`.
+        set_aside: the ids that :mod:`wait for the test <cocon.own.known.set_aside>`.
         no_accuracy: a sentence on why no time can be held out from the training, if that is so.
     """
 

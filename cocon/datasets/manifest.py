@@ -22,7 +22,7 @@ from cocon.text.times import parse_time
 from cocon.text.words import look_alike
 
 if TYPE_CHECKING:
-    from cocon.datasets.partners.stretching import Stretch
+    from cocon.datasets.stretching import Stretch
     from cocon.signals.clock import SignalFile
     from cocon.video import Span
     from cocon.video.reading import Reading

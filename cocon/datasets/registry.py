@@ -16,10 +16,10 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
 from cocon.datasets.public.chosen_classes import check_names, videos_of_classes
 from cocon.datasets.published import Source
-from cocon.datasets.seen import Relatives, keep_out_of_training
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import use_stand_ins
+from cocon.own.split.seen import Relatives, keep_out_of_training
 from cocon.registry.forms import CLIPS, code_or, form_named
 from cocon.text.words import counted
 
@@ -29,7 +29,7 @@ SOURCES: dict[str, Source | str] = {
     "ucf101": "cocon.datasets.public.ucf101",
     "hmdb51": "cocon.datasets.public.hmdb51",
     "kinetics400": "cocon.datasets.public.kinetics400",
-    "folder": "cocon.datasets.own.folder",
+    "folder": "cocon.own.folder.listing",
 }
 
 #: Up to this many shards may outnumber the videos, so that a large data set can be tried on a short list.
@@ -66,12 +66,12 @@ def listing_of(settings: Any) -> Listing:
         try:
             listing = make_listing(settings)
         except DatasetError as error:
-            from cocon.datasets.known.refusals import name_moved_files  # it loads all readers
+            from cocon.own.known.refusals import name_moved_files  # it loads all readers
 
             name_moved_files(error, settings)
             raise
         if known_files and settings.form == CLIPS:
-            from cocon.datasets.known.set_aside import set_aside_of  # it loads all readers
+            from cocon.own.known.set_aside import set_aside_of  # it loads all readers
 
             listing = replace(listing, set_aside=set_aside_of(settings, listing.videos))
     return listing
@@ -92,7 +92,7 @@ def list_clips(settings: Any) -> Listing:
             far more shards than videos, or no validation videos to evaluate on, with what to do about it.
     """
     if settings.observed:
-        from cocon.datasets.paired import list_with_observed_views  # it loads all readers
+        from cocon.own.partners.paired import list_with_observed_views  # it loads all readers
 
         listing = list_with_observed_views(settings, _checked_clips)
     else:

@@ -26,7 +26,7 @@ def second_videos_to_extract(
     settings: Dataset, listing: Listing, camera: str, videos: list[Video]
 ) -> list[Video]:
     """Return what is extracted of a second camera. For clips, that takes opening the files of both."""
-    from cocon.datasets.partners.cameras import second_clip  # it loads the decoder
+    from cocon.own.partners.cameras import second_clip  # it loads the decoder
 
     if settings.form != CLIPS:
         return listing.second_videos_of(camera, videos)

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, videos_of
-from cocon.datasets.own.ranges import by_file, overlapping
-from cocon.datasets.own.unlabelled import has_classes, is_untrimmed, takes_any_table, why_no_accuracy
+from cocon.datasets.ranges import by_file, overlapping
 from cocon.datasets.splits import evaluated_splits
+from cocon.datasets.unlabelled import has_classes, is_untrimmed, takes_any_table, why_no_accuracy
 from cocon.errors import DatasetError
 
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from cocon.datasets.labels.counts import are_unequal
+from cocon.datasets.label_counts import are_unequal
 from cocon.evaluation.intervals import Interval, Sample, class_mean_interval
 from cocon.evaluation.scores import ClassScores
 from cocon.text.terminal import printable

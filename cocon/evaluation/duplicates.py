@@ -6,10 +6,10 @@ from itertools import chain
 
 import numpy as np
 
+from cocon.datasets.copies import FRAMES, SKETCH_FRAMES, find_copies, signature, sketch
 from cocon.datasets.labelled_split import Split
 from cocon.datasets.manifest import TRAIN, Video, videos_of
-from cocon.datasets.own.copies import FRAMES, SKETCH_FRAMES, find_copies, signature, sketch
-from cocon.datasets.own.scenes import colour_histogram
+from cocon.datasets.scenes import colour_histogram
 from cocon.evaluation.audit import MOST_SCENES, Duplicates
 from cocon.evaluation.same_scene import Scenes
 from cocon.registry.views import PHOTOGRAPH, view_named

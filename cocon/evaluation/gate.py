@@ -1,7 +1,7 @@
 """The gate between the scores of test clips and every figure: it keeps out the clips that were seen.
 
 A protocol scores all test clips. Tables, intervals, comparisons and reports read these scores only through a
-:class:`ScoreFile`, so they all leave out the same clips. :mod:`cocon.datasets.seen` tells which.
+:class:`ScoreFile`, so they all leave out the same clips. :mod:`cocon.own.split.seen` tells which.
 """
 
 import os

@@ -12,8 +12,8 @@ from typing import Self
 import numpy as np
 
 from cocon.classifiers.clips.multi_label import fit_multi_label
+from cocon.datasets.label_sets import cell_of, indicators, labels_in
 from cocon.datasets.labelled_split import labelled_split
-from cocon.datasets.labels.sets import cell_of, indicators, labels_in
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import too_few_groups

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import cv2
 import numpy as np
 
-from cocon.datasets.own.scenes import same_scene
+from cocon.datasets.scenes import same_scene
 
 #: Details are compared up to this relative distance of the colours.
 _CANDIDATE_DISTANCE = 1.0

@@ -6,7 +6,7 @@ from pydantic import Field
 
 from cocon.config.schema import Section
 from cocon.config.schema.observed import ObservedView
-from cocon.datasets.partners.names import Naming
+from cocon.datasets.partner_names import Naming
 
 
 class ObservedConfig(Section):

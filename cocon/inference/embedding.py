@@ -11,7 +11,6 @@ from typing import Any
 import numpy as np
 
 from cocon.classifiers.clips.fitted import Similarity
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.export.embeddings import Embeddings, VideoStatus
@@ -24,6 +23,7 @@ from cocon.inference.views.features import AT_ONCE, FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, resumed_chunks
 from cocon.inference.views.published import describe_models, published_features
 from cocon.inference.views.windows import Windows
+from cocon.own.partners.given_views import GivenViews
 from cocon.registry.views import by_origin
 from cocon.text.terminal import printable
 from cocon.training.class_similarity import unit_rows

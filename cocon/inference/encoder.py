@@ -15,10 +15,7 @@ import torch
 from numpy.typing import ArrayLike
 
 from cocon.config.schema import Clip
-from cocon.datasets.given_views import Folders, GivenViews, Rates
-from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import Video
-from cocon.datasets.typed_ranges import with_typed_range
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.config import FOLDER, NAME, EncoderConfig, read_config
 from cocon.export.embedder import Embedder, metadata
@@ -38,6 +35,9 @@ from cocon.migrations.answers import corrected_answers
 from cocon.migrations.signals import has_unjoined_hands
 from cocon.models.network import build_network
 from cocon.models.tcn import Tcn
+from cocon.own.partners.given_views import Folders, GivenViews, Rates
+from cocon.own.tables.inputs import videos_from
+from cocon.own.tables.typed_ranges import with_typed_range
 from cocon.registry.views import by_origin, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.signals.measures import Measures

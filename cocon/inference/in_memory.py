@@ -18,13 +18,13 @@ import av
 import cv2
 import numpy as np
 
-from cocon.datasets.given_views import Rates
-from cocon.datasets.inputs import PathLike, listed_videos
-from cocon.datasets.labels.reader import LabelReader
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.files import full_disk_named
 from cocon.inference.views.given_frames import GivenFrames
+from cocon.own.labels.reader import LabelReader
+from cocon.own.partners.given_views import Rates
+from cocon.own.tables.inputs import PathLike, listed_videos
 
 InMemory = bytes | bytearray | memoryview | mmap.mmap | IO[bytes] | np.ndarray
 """The content of a video file, an open file, or RGB frames: ``uint8`` (T, H, W, 3)."""

@@ -9,14 +9,14 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from cocon.datasets.labels.sets import class_named
+from cocon.datasets.label_sets import class_named
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.levels import group_in_name
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import interval_of, too_few_groups
 from cocon.files.folders import shared_parts
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
+from cocon.own.folder.levels import group_in_name
 from cocon.text.terminal import aligned, printable
 from cocon.text.words import counted
 

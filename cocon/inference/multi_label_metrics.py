@@ -6,7 +6,7 @@ from typing import Any, Self
 
 import numpy as np
 
-from cocon.datasets.labels.sets import cell_of, indicators
+from cocon.datasets.label_sets import cell_of, indicators
 from cocon.datasets.manifest import Video
 from cocon.evaluation.intervals import too_few_groups
 from cocon.evaluation.multi_label_metrics import MultiLabelMetrics

@@ -8,20 +8,20 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Protocol
 
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
-from cocon.datasets.partners.cameras import (
-    doubt_about_second_video,
-    without_second_videos,
-)
-from cocon.datasets.partners.offsets import Offsets, offset_in
-from cocon.datasets.partners.placing import place_signals
-from cocon.datasets.partners.search import PartnerSearch, ViewSource
 from cocon.datasets.precomputed import with_precomputed
 from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.readings import MAIN_CAMERA, reading_for, split_frame_rate, with_readings
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.views.observed import ObservedModel
+from cocon.own.partners.cameras import (
+    doubt_about_second_video,
+    without_second_videos,
+)
+from cocon.own.partners.given_views import GivenViews
+from cocon.own.partners.offsets import Offsets, offset_in
+from cocon.own.partners.placing import place_signals
+from cocon.own.partners.search import PartnerSearch, ViewSource
 from cocon.registry.views import SECOND_VIDEO, SIGNAL, by_origin
 from cocon.signals.clock import SignalFile
 from cocon.signals.finding import is_overlay

@@ -9,10 +9,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from cocon.datasets.frame_folders import example_folder
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.inference.saved_model.config import ModelConfig
+from cocon.own.partners.given_views import GivenViews
 from cocon.registry.views import SECOND_VIDEO, by_origin
 from cocon.text.terminal import printable
 from cocon.video import Footage

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from cocon.datasets.labels.sets import class_named
+from cocon.datasets.label_sets import class_named
 from cocon.inference.metrics import all_seen, left_out_in_words
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned

@@ -9,11 +9,11 @@ from typing import Any
 import numpy as np
 
 from cocon import system
-from cocon.datasets.columns import ACCEPTED_AT, ACCEPTED_LABEL, EMPTY, PROJECT
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.label_table import LabelTable, Row, name_of
 from cocon.files import fingerprint, write_text
 from cocon.migrations.browser_answers import script_for_labels
+from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, EMPTY, PROJECT
+from cocon.own.tables.label_table import LabelTable, Row, name_of
 from cocon.report.pictures import spaced, thumbnail
 from cocon.report.signal_pictures import aspect_of_curves, curves, stacked_skeletons
 from cocon.shards import ShardSet

@@ -12,12 +12,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from cocon.datasets.columns import ACCEPTED_AT, ACCEPTED_LABEL, PROJECT, accepted_at, is_edited, rows_of
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, read_manifest, splits_of
-from cocon.datasets.own.label_table import LabelTable, Row, name_of
-from cocon.datasets.own.table_owner import is_of_project, read_settings
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, PROJECT, accepted_at, is_edited, rows_of
+from cocon.own.tables.label_table import LabelTable, Row, name_of
+from cocon.own.tables.table_owner import is_of_project, read_settings
 from cocon.text.tables import open_table
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed

@@ -11,13 +11,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.datasets.known.set_aside import read_set_aside
+from cocon.datasets.copies import FRAMES, find_copies, signature
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
-from cocon.datasets.own.copies import FRAMES, find_copies, signature
-from cocon.datasets.own.label_table import LabelTable, name_of
-from cocon.datasets.own.table_owner import SUGGESTED, project_cell
-from cocon.datasets.own.unlabelled import FEWEST_TESTED
 from cocon.datasets.splits import sorted_by_hash
+from cocon.datasets.unlabelled import FEWEST_TESTED
 from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.files import write_json
 from cocon.files.checked import as_type, read_object
@@ -28,6 +25,9 @@ from cocon.labelling.events.playback import stored_pictures
 from cocon.labelling.page import write_page
 from cocon.labelling.pool import Pool, pool_of, read_views
 from cocon.labelling.saved_labels import read_with_saved_labels
+from cocon.own.known.set_aside import read_set_aside
+from cocon.own.tables.label_table import LabelTable, name_of
+from cocon.own.tables.table_owner import SUGGESTED, project_cell
 from cocon.registry.views import PHOTOGRAPH, SIGNAL
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard

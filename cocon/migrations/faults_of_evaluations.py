@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from cocon.config.keys_read import mirror_settings
 from cocon.config.schema import Finetune, Recipe
-from cocon.datasets.labels.counts import are_unequal
+from cocon.datasets.label_counts import are_unequal
 from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, read_manifest
 from cocon.errors import CoConError
 from cocon.files.checked import read_object

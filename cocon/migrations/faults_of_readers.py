@@ -17,12 +17,12 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, read_manifest
-from cocon.datasets.own.observed import ObservedFiles
-from cocon.datasets.partners.cameras import offset_by_names, second_clip
 from cocon.datasets.precomputed import sampled_placements, with_precomputed
 from cocon.errors import CoConError, DatasetError, ShardError
 from cocon.migrations.correction import Correction, StoredResult
 from cocon.migrations.readers_listing import project_of
+from cocon.own.partners.cameras import offset_by_names, second_clip
+from cocon.own.partners.observed import ObservedFiles
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard

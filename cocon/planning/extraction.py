@@ -24,7 +24,7 @@ from cocon.registry.backends import backend_named
 from cocon.registry.views import PHOTOGRAPH
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.video.decoder import share_kept
-from cocon.workflow.setup.backend_choice import conda_python, is_installed, uses_conda
+from cocon.workflow.backend_choice import conda_python, is_installed, uses_conda
 from cocon.workflow.stages.extraction import backend_of, passes, settings_of_extraction
 
 

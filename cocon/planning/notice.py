@@ -29,7 +29,7 @@ from cocon.registry.backends import backend_named
 from cocon.registry.published_models import published_model
 from cocon.text.terminal import aligned, roughly, size_in_words
 from cocon.text.words import counted
-from cocon.workflow.setup.backend_choice import conda_python, explain_choice
+from cocon.workflow.backend_choice import conda_python, explain_choice
 from cocon.workflow.stages.downloads import is_awaited, new_to
 from cocon.workflow.stages.extraction import backend_of, weights_of
 

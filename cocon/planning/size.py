@@ -14,6 +14,7 @@ from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.files.folders import nearest_existing
+from cocon.own.setup.recipe_choice import OF_MANY_CLIPS, RECIPE
 from cocon.planning import typical
 from cocon.planning.amount import roles_of
 from cocon.planning.costs import Measured
@@ -26,7 +27,6 @@ from cocon.video import VideoError, duration, open_video
 from cocon.video.decoder import USUAL_FPS, share_kept
 from cocon.workflow.project import Project
 from cocon.workflow.records.fingerprints import RANGE
-from cocon.workflow.setup.recipe_choice import OF_MANY_CLIPS, RECIPE
 
 #: The lengths of so many of the largest files are read, and of as many others, which stand for the rest.
 _MEASURED = 200

@@ -26,8 +26,8 @@ class Form(NamedTuple):
     Attributes:
         listing: takes a data set's settings, and returns its :class:`~cocon.datasets.listing.Listing`.
         jobs: its :class:`~cocon.workflow.stages.form_jobs.FormJobs`.
-        chooser: a :class:`~cocon.workflow.setup.chooser.Chooser`, which writes the settings of a new project.
-        guide: a :class:`~cocon.commands.run_guide.Guide`, which speaks for it in ``cocon run``.
+        chooser: a :class:`~cocon.own.setup.chooser.Chooser`, which writes the settings of a new project.
+        guide: a :class:`~cocon.own.commands.run_guide.Guide`, which speaks for it in ``cocon run``.
         roles: counts its videos for a plan, like :func:`~cocon.planning.amount.count_clips`.
         plan: a :class:`~cocon.planning.stages.Plan`, which estimates the cost of its jobs.
         results: takes the folder of finished results, and returns their tables for the terminal.

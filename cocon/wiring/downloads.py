@@ -21,9 +21,9 @@ from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.machine import Machine
 from cocon.wiring.patches import MissingInternalError, optional, options, planning
+from cocon.workflow.backend_choice import uses_conda
 from cocon.workflow.project import Project
 from cocon.workflow.records.lists import errors_named
-from cocon.workflow.setup.backend_choice import uses_conda
 from cocon.workflow.stages import downloads
 
 

@@ -34,6 +34,7 @@ from cocon.config.under_snakemake import different
 from cocon.errors import CoConError, ConfigError, OutputError
 from cocon.files import write_text
 from cocon.migrations.projects import values_of_lost_files
+from cocon.own.setup.fit import CALLED_BY_FIT
 from cocon.shards.writer import work_folder
 from cocon.text.terminal import printable
 from cocon.text.words import listed
@@ -44,7 +45,6 @@ from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
 from cocon.workflow.records.runs import settings_file
 from cocon.workflow.records.store import read
-from cocon.workflow.setup.fit import CALLED_BY_FIT
 from cocon.workflow.stages.shared_paths import SharedPaths
 
 FILE = ".given_settings.json"

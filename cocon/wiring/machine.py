@@ -21,8 +21,8 @@ from cocon.registry.rules import rule_named
 from cocon.text.terminal import size_in_words
 from cocon.wiring.patches.benchmarks import count_forked_jobs
 from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
+from cocon.workflow import backend_choice
 from cocon.workflow.project import Project
-from cocon.workflow.setup import backend_choice
 from cocon.workflow.stages.resources import Gpus
 
 #: Conda's variables for environments whose jobs get a GPU. Unasked, it may install builds for the CPU, and on

@@ -15,9 +15,9 @@ from cocon.text.terminal import printable
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.machine import Machine
 from cocon.wiring.request import Request
+from cocon.workflow.backend_choice import uses_conda
 from cocon.workflow.checks import plugins, prerequisites, trainings
 from cocon.workflow.project import Project
-from cocon.workflow.setup.backend_choice import uses_conda
 from cocon.workflow.stages import downloads, extraction
 
 

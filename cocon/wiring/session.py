@@ -28,6 +28,7 @@ from cocon.machine.host import put_commands_on_path
 from cocon.machine.run_guard import guarded_processes
 from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.migrations.projects import upgrade
+from cocon.own.workflow.own_folders import OwnFolders
 from cocon.registry.parts import PARTS
 from cocon.text import messages
 from cocon.wiring import checked, cluster_jobs
@@ -40,7 +41,6 @@ from cocon.wiring.journal import Journal
 from cocon.wiring.kept_run import KeptRun
 from cocon.wiring.machine import Machine
 from cocon.wiring.metadata import Metadata
-from cocon.wiring.own_folders import OwnFolders
 from cocon.wiring.patches import cluster, conda, options, planning, rule_names, scheduler
 from cocon.wiring.plan import Plan
 from cocon.wiring.repairs import Repairs
@@ -50,11 +50,11 @@ from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
 from cocon.wiring.sizes import announce_sizes
 from cocon.wiring.training_news import TrainingNews
+from cocon.workflow.backend_choice import choose_backends
 from cocon.workflow.checks.locks import SHARED, RunLocks
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
 from cocon.workflow.records import backups
-from cocon.workflow.setup.backend_choice import choose_backends
 from cocon.workflow.stages import extraction
 from cocon.workflow.stages.order import turn_of
 from cocon.workflow.stages.shared_paths import SharedPaths

@@ -25,7 +25,7 @@ Pretraining, which may have taken weeks, is protected further:
   ``stages.training_data``.
 * A round of labelling does not change the videos that it has learned from. See ``records.rounds``.
 * In a user's folder, it stays until a quarter of its clips is new or gone. The stages need not know of that:
-  :mod:`cocon.wiring.own_folders` applies this *retraining threshold*.
+  :mod:`cocon.own.workflow.own_folders` applies this *retraining threshold*.
 * When it does run again, the former encoders stay until the new ones are complete. See
   ``records.backups``.
 

@@ -7,7 +7,7 @@ import numpy as np
 from benchmarks.arena import LENGTH, OBJECTS, PARTS, REACH, Arena, Event, write_recordings, write_tracks
 from cocon.signals.read import read_signal
 from cocon.video.source import duration
-from tests.datasets.partners.test_search import files_of
+from tests.own.partners.test_search import files_of
 from tests.tables import read_csv
 
 

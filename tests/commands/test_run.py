@@ -13,16 +13,16 @@ import pytest
 import yaml
 
 from cocon.commands.run import new_defaults, run
-from cocon.commands.run_folder import describe_folder
-from cocon.commands.run_guide import Choices
 from cocon.commands.run_progress import Progress, RunningJob, sentence
 from cocon.config import PROGRAM
 from cocon.config.defaults import kept_keys
 from cocon.config.load import load_config
-from cocon.datasets.own.following import is_followed
 from cocon.errors import CoConError, ConfigError
 from cocon.machine.gpu.cards import Card
 from cocon.machine.gpu.choice import Survey
+from cocon.own.commands.run_folder import describe_folder
+from cocon.own.commands.run_guide import Choices
+from cocon.own.folder.following import is_followed
 from tests import warm
 from tests.releases.archives import begin_with
 from tests.workflow.conftest import jobs_in, official_lists, shipped_with_few_shards, stand_in_videos
@@ -100,7 +100,7 @@ def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
     clips: Path, count: int, gpus: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     found = Survey((Card(0, "A", 1, "8.6"),) * gpus)
-    monkeypatch.setattr("cocon.workflow.setup.chooser.find_gpus", lambda: found)
+    monkeypatch.setattr("cocon.own.setup.chooser.find_gpus", lambda: found)
     put(clips, [f"{label}/v{i}.mp4" for label in ("walking", "running") for i in range(count)])
     described(clips)
     settings = Path("my_clips.yaml")

@@ -14,7 +14,7 @@ from cocon.config.schema import Config
 from cocon.config.schema.made import Made
 from cocon.config.sweeps import add_variants
 from cocon.errors import ConfigError
-from cocon.workflow.setup.backend_choice import choose_backends
+from cocon.workflow.backend_choice import choose_backends
 
 MINE = {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos", "table": "table.csv"}
 

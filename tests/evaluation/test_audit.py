@@ -17,7 +17,7 @@ from cocon.report.inputs import Inputs
 from cocon.report.sections import accuracy, confusion, duplicates, feature_space, labels, nearest_videos
 from cocon.shards import ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
-from tests.datasets.own.test_copies import recoded, scene
+from tests.datasets.test_copies import recoded, scene
 from tests.evaluation.conftest import features_of, make_features, make_videos, run
 from tests.report.page import shown
 

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from sklearn.metrics import average_precision_score, f1_score, precision_score, recall_score
 
-from cocon.datasets.labels.sets import cell_of
+from cocon.datasets.label_sets import cell_of
 from cocon.datasets.manifest import Video
 from cocon.evaluation.intervals import jackknife_interval
 from cocon.evaluation.metrics import Task

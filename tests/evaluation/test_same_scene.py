@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 import pytest
 
-from cocon.datasets.own.scenes import colour_histogram
+from cocon.datasets.scenes import colour_histogram
 from cocon.evaluation.same_scene import Scenes
 
 ROOMS = range(16)

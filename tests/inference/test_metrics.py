@@ -2,10 +2,10 @@ from pathlib import Path
 
 import pytest
 
-from cocon.datasets.labels.folders import true_labels
 from cocon.datasets.manifest import Video
 from cocon.evaluation.intervals import wilson_interval
 from cocon.inference.metrics import classification_metrics, describe, true_groups
+from cocon.own.labels.folders import true_labels
 
 
 @pytest.mark.parametrize(

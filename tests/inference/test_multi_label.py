@@ -12,17 +12,17 @@ import pytest
 from sklearn.metrics import get_scorer
 
 import cocon
-from cocon.datasets.labels.sets import NONE
+from cocon.datasets.label_sets import NONE
 from cocon.errors import ConfigError
 from cocon.files import read_json
 from cocon.inference.outputs.labelled_video.captions import Captions
 from cocon.inference.outputs.remarks import log_warnings
 from cocon.inference.outputs.result import UNFAMILIAR
 from cocon.inference.views.extraction import Extractor
-from tests.datasets.labels.forms import PRINTED, TABLES
 from tests.inference.persons.test_per_person import bright_tiles
 from tests.inference.project import cocon as command
 from tests.inference.project import write_video
+from tests.own.labels.forms import PRINTED, TABLES
 
 #: The labels of red, green and blue clips.
 CELLS = ("<red>;warm", "warm", NONE)

@@ -11,7 +11,6 @@ from scipy.special import softmax
 
 from cocon.classifiers.clips.model import choose_threshold
 from cocon.config.schema import Clip
-from cocon.datasets.inputs import videos_from
 from cocon.errors import ConfigError
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
@@ -20,6 +19,7 @@ from cocon.inference.timeline import Segment, WindowScores, segments_of
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.times import frame_times
 from cocon.inference.views.windows import Windows
+from cocon.own.tables.inputs import videos_from
 from cocon.timelines.annotations import read_annotations
 from cocon.timelines.recordings.listing import annotated_time
 from tests.http_server import serving

@@ -6,10 +6,10 @@ import pytest
 
 from cocon.config.schema import Clip, FolderDataset
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
-from cocon.datasets.own.folder import list_videos
 from cocon.features.clips.table import Features, write_features
 from cocon.files import sha256_of
 from cocon.inference.saved_model.config import SIMILARITY, ModelConfig, write_config
+from cocon.own.folder.listing import list_videos
 from cocon.shards.codecs import encode
 from tests.shards.written import write_shard
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.label_table import LabelTable
 from cocon.labelling.page import write_page
 from cocon.labelling.suggestions import suggest
+from cocon.own.tables.label_table import LabelTable
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard, write_signals
 from cocon.signals.measures import Measures

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from cocon.datasets.own.table_owner import SUGGESTED, project_cell, read_settings
-from cocon.datasets.own.table_survey import notes_on_table
 from cocon.labelling.saved_labels import read_with_saved_labels
+from cocon.own.tables.table_owner import SUGGESTED, project_cell, read_settings
+from cocon.own.tables.table_survey import notes_on_table
 from tests.labelling.conftest import TRUTH, Results
 
 #: The last run was at 1,000 s after 1970.

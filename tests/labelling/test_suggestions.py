@@ -10,10 +10,10 @@ from cocon.cli import main
 from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.datasets.known.files import KnownFiles
 from cocon.datasets.known.ledger import Ledger, write_ledger
-from cocon.datasets.own.label_table import LabelTable
-from cocon.datasets.own.unlabelled import FEWEST_TESTED
+from cocon.datasets.unlabelled import FEWEST_TESTED
 from cocon.errors import CoConError
 from cocon.labelling.suggestions import Suggestion, suggest
+from cocon.own.tables.label_table import LabelTable
 from tests.labelling.conftest import COPY, TRUTH, Results, listed
 
 

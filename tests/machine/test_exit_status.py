@@ -12,8 +12,8 @@ import torch
 from cocon.cli import main
 from cocon.errors import CoConError
 from cocon.machine.exit_status import EXIT_STATUS, explain, run, stops_postponed
+from cocon.own.setup import fit
 from cocon.shards import ShardWriter
-from cocon.workflow.setup import fit
 from tests.stopped_start import stopped_at_start_of
 from view_extractors.cli import main as extractors
 

@@ -23,8 +23,8 @@ from cocon.signals.formats import ntu
 from cocon.signals.measures import Measures
 from cocon.signals.signal import Signal
 from cocon.video import Span
-from tests.datasets.partners.test_layouts import IMU, record
-from tests.datasets.partners.test_marks import film
+from tests.own.partners.test_layouts import IMU, record
+from tests.own.partners.test_marks import film
 from tests.releases.archives import unpacked
 from tests.signals.test_skeletons import UPRIGHT, WIDE, write_bodies
 from tests.video.test_ranges import late

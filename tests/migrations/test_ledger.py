@@ -6,8 +6,8 @@ from pathlib import Path
 
 from cocon.datasets.elsewhere import stand_ins_of
 from cocon.datasets.known.ledger import read_known_files, read_ledger, read_notes
-from tests.datasets.known.projects import OWN_TABLE, SmallProject
-from tests.datasets.known.test_ledger import contents_of
+from tests.own.known.projects import OWN_TABLE, SmallProject
+from tests.own.known.test_ledger import contents_of
 
 
 def split_into_two_files(results: Path) -> None:

@@ -8,7 +8,6 @@ import numpy as np
 import pytest
 
 from cocon.config.schema.published import TrainedSettings
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError
 from cocon.export.parameters import settings_of
@@ -18,6 +17,7 @@ from cocon.inference.readings import with_readings
 from cocon.inference.saved_model.config import VERSION, read_config, write_config
 from cocon.inference.saved_model.load import Model
 from cocon.migrations.exports import upgraded_export
+from cocon.own.partners.given_views import GivenViews
 from tests.releases.archives import unpacked
 from tests.video.test_reading import write_series
 

@@ -7,14 +7,14 @@ from typing import Any
 import pytest
 
 from cocon.config import flat
-from cocon.datasets.partners.placing import ClipFile
 from cocon.migrations.correction import StoredResult
 from cocon.migrations.readers_records import upgraded_record
+from cocon.own.partners.placing import ClipFile
 from cocon.signals.clock import SignalFile
 from cocon.workflow.project import Project
 from cocon.workflow.stages.observed import extract_signals, identity
 from cocon.workflow.stages.pretrained_clips import threshold_of
-from tests.datasets.known.projects import OWN_TABLE, RECORDINGS, SmallProject
+from tests.own.known.projects import OWN_TABLE, RECORDINGS, SmallProject
 
 
 def use_former_identities(patch: pytest.MonkeyPatch) -> None:

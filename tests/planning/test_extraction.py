@@ -10,7 +10,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import CoConError
 from cocon.planning import extraction
 from cocon.planning.extraction import measure_extraction
-from cocon.workflow.setup import backend_choice
+from cocon.workflow import backend_choice
 from tests.workflow.conftest import DEMO, MINE, config_with
 
 

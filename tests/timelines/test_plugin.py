@@ -6,11 +6,12 @@ from pkgutil import resolve_name
 
 import pytest
 
-from cocon.commands.run_guide import Guide
 from cocon.commands.summary import format_results
 from cocon.config.schema import Config
 from cocon.config.sweeps import add_variants, variant_name
 from cocon.datasets.registry import list_clips
+from cocon.own.commands.run_guide import Guide
+from cocon.own.setup.chooser import Chooser
 from cocon.planning.amount import count_clips
 from cocon.planning.stages import Plan
 from cocon.registry.forms import RECORDINGS, form_named
@@ -18,7 +19,6 @@ from cocon.timelines.recordings import recording
 from cocon.timelines.workflow.events import event_table, instants_file
 from cocon.video import Span
 from cocon.workflow.project import Project
-from cocon.workflow.setup.chooser import Chooser
 from cocon.workflow.stages.form_jobs import FormJobs
 from cocon.workflow.stages.shared_paths import SharedPaths
 from tests.workflow.conftest import FEW_VIDEOS, document_with

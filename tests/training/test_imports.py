@@ -14,10 +14,9 @@ READERS = (
     "cocon.shards.signals",
     "cocon.data.observed",
     "cocon.data.signal_clips",
-    "cocon.datasets.own",
-    "cocon.datasets.labels",
-    "cocon.datasets.columns",
-    "cocon.datasets.time_columns",
+    "cocon.own.folder",
+    "cocon.own.tables.columns",
+    "cocon.own.tables.time_columns",
 )
 PROGRAM = """
 import json, sys

@@ -15,7 +15,7 @@ from PIL import Image
 
 from benchmarks.video_files import moving, silence, turn, write
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.ranges import RangeColumns, with_ranges
+from cocon.datasets.ranges import RangeColumns, with_ranges
 from cocon.video import (
     Span,
     VideoError,

@@ -5,8 +5,8 @@ from contextlib import closing
 import numpy as np
 import pytest
 
-from cocon.datasets.inputs import videos_from
 from cocon.inference.views.extraction import Extractor, Machine
+from cocon.own.tables.inputs import videos_from
 from cocon.video.decoder import Instant
 from cocon.workflow.records.lists import said_by_shard
 from tests.view_extractors.test_fps import views

@@ -7,9 +7,9 @@ import cv2
 import numpy as np
 import pytest
 
-from cocon.datasets.inputs import videos_from
 from cocon.inference.views.extraction import Extractor, Machine
 from cocon.inference.views.given_frames import GivenFrames
+from cocon.own.tables.inputs import videos_from
 from cocon.shards import Shard
 from cocon.shards.borders import cuts_by_camera
 from cocon.video import Footage, Region, Span, decode

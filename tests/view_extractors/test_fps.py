@@ -6,8 +6,8 @@ from contextlib import closing
 import numpy as np
 import pytest
 
-from cocon.datasets.inputs import videos_from
 from cocon.inference.views.extraction import Extractor, Machine
+from cocon.own.tables.inputs import videos_from
 from cocon.shards import Shard
 from cocon.video.decoder import Times
 from view_extractors.cli import main

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from cocon.own.setup.fit import CALLED_BY_FIT
 from cocon.shards.writer import work_folder
-from cocon.workflow.setup.fit import CALLED_BY_FIT
 from tests.slurm.cluster import COMMANDS
 from tests.workflow.conftest import (
     FEW_VIDEOS,

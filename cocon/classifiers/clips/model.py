@@ -13,8 +13,8 @@ from cocon.classifiers.clips.self_training import sample_of, unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.view_choice import fast_shares
 from cocon.config.schema.evaluation import ClassifierSwitches
+from cocon.datasets.equal_files import counted_once
 from cocon.datasets.manifest import TRAIN, Video, splits_of
-from cocon.datasets.own.equal_files import counted_once
 from cocon.features.clips.table import Features, in_all
 from cocon.files import fingerprint
 

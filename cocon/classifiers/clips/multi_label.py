@@ -19,7 +19,7 @@ from cocon.classifiers.clips.pruning import without_negligible
 from cocon.classifiers.clips.ridge import Ridge, fit_ridge
 from cocon.classifiers.clips.scaling import Scaler, lazy_weighted
 from cocon.classifiers.clips.weighting import MAX_VIDEOS, Shares, joined_by_place, usable_groups
-from cocon.datasets.labels.sets import indicators, rarest_labels
+from cocon.datasets.label_sets import indicators, rarest_labels
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.features.clips.rows import Rows

@@ -20,8 +20,8 @@ from cocon.classifiers.clips.constants import (
 )
 from cocon.classifiers.clips.logistic import softmax
 from cocon.classifiers.clips.ridge import kernel_scores
+from cocon.datasets.equal_files import original_of
 from cocon.datasets.manifest import TEST, TRAIN, Video
-from cocon.datasets.own.equal_files import original_of
 from cocon.datasets.splits import sorted_by_hash
 
 #: The limit on labelled and unlabelled videos together, because the time grows with their cube.

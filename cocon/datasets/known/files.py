@@ -83,7 +83,7 @@ class KnownFiles:
         folder: the folder of the videos, as the settings named it; "" if the results tell the files.
         inherited: the :func:`training_digest` of files that the results have told, for as long as it holds.
         missing: what the table said about files that did not exist, by their paths.
-        set_aside: the ids that :mod:`wait for the test <cocon.datasets.known.set_aside>`.
+        set_aside: the ids that :mod:`wait for the test <cocon.own.known.set_aside>`.
     """
 
     last: tuple[KnownFile, ...] = ()

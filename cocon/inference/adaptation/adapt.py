@@ -12,9 +12,7 @@ import numpy as np
 
 from cocon.classifiers.clips.adaptation import UNLABELLED, adapt_classifiers
 from cocon.classifiers.clips.novelty import Novelty
-from cocon.datasets.labels.folders import with_known_labels
 from cocon.datasets.manifest import TRAIN, Video
-from cocon.datasets.split_column import dividing_roles
 from cocon.errors import ConfigError, DatasetError
 from cocon.files.checked import read_npz
 from cocon.files.folders import shared_parts
@@ -37,6 +35,8 @@ from cocon.inference.saved_model.load import Model
 from cocon.inference.views.kept_chunks import KeptChunks, kept_beside
 from cocon.inference.views.reference import IN_VIEW
 from cocon.migrations.event_classifiers import read_classifier
+from cocon.own.labels.folders import with_known_labels
+from cocon.own.tables.split_column import dividing_roles
 from cocon.text.terminal import printable
 from cocon.text.words import clauses_of, counted, listed
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS

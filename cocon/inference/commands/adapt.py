@@ -88,11 +88,11 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _adapt(args: argparse.Namespace) -> Outcome:
-    from cocon.datasets.labels.folders import with_folder_labels
     from cocon.inference.adaptation.adapt import adapt_model, check_adaptable
     from cocon.inference.observed import with_signals
     from cocon.inference.readings import reading_for
     from cocon.inference.saved_model.load import Model
+    from cocon.own.labels.folders import with_folder_labels
 
     with Model(args.model, machine_of(args), args.batch_size) as model:
         check_adaptable(model)

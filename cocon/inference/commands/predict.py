@@ -39,12 +39,12 @@ from cocon.inference.views.worker import head_start
 from cocon.text.terminal import say
 
 if TYPE_CHECKING:
-    from cocon.datasets.labels.for_model import ModelReader
     from cocon.datasets.manifest import Video
     from cocon.inference.outputs.result import Result
     from cocon.inference.outputs.results import Results
     from cocon.inference.predictor import Predictor
     from cocon.inference.saved_model.load import Model
+    from cocon.own.labels.for_model import ModelReader
 
 log = logging.getLogger(__name__)
 
@@ -267,7 +267,6 @@ def _check(args: argparse.Namespace) -> None:
 
 def _from_videos(args: argparse.Namespace) -> None:
     """Score the videos that have no kept result, and deliver all."""
-    from cocon.datasets.given_views import GivenViews
     from cocon.inference.archive.computing import Computing
     from cocon.inference.commands.delivery import Delivery, Layout
     from cocon.inference.commands.kept_prediction import kept_results
@@ -276,6 +275,7 @@ def _from_videos(args: argparse.Namespace) -> None:
     from cocon.inference.observed import own_files
     from cocon.inference.outputs.results import Results, check_format
     from cocon.inference.readings import reading_for
+    from cocon.own.partners.given_views import GivenViews
     from cocon.video.reading import Reading
 
     pages = _take_pages(args) if args.explain else []
@@ -321,8 +321,8 @@ def _from_videos(args: argparse.Namespace) -> None:
 
 def _listed_videos(args: argparse.Namespace, model: Model | None) -> list[Video]:
     """Return the videos of the command line, with the files of their further views."""
-    from cocon.datasets.inputs import videos_from
     from cocon.inference.observed import with_signals
+    from cocon.own.tables.inputs import videos_from
 
     reads_signals = bool(model and model.config.reads_signals and not args.labels)
     if args.table:
@@ -374,7 +374,7 @@ def _decoded(args: argparse.Namespace, results: Iterable[Result]) -> Iterable[Re
 def _label_reader(args: argparse.Namespace, model: Model | None) -> ModelReader:
     """Return the reader of the true labels of whole videos."""
     from cocon.config.schema import Columns
-    from cocon.datasets.labels.for_model import ModelReader
+    from cocon.own.labels.for_model import ModelReader
 
     if model and not args.labels:
         return model.config.label_reader(columns_of(args))

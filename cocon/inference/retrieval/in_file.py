@@ -11,7 +11,6 @@ from typing import Any
 import h5py
 import numpy as np
 
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.export.embeddings import MULTI_VIEW
@@ -23,6 +22,7 @@ from cocon.inference.retrieval.query import Query, check_exists, embed_example, 
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import text_view
+from cocon.own.partners.given_views import GivenViews
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import by_origin
 from cocon.training.class_similarity import unit_rows

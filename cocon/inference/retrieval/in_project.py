@@ -9,7 +9,6 @@ from pathlib import Path
 import numpy as np
 
 from cocon.datasets.chunks import range_id
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import ConfigError, DatasetError
 from cocon.features.text import embed_texts
@@ -20,6 +19,7 @@ from cocon.inference.retrieval.index import Embed, Hit, Index, is_current, kept_
 from cocon.inference.retrieval.query import Query, embed_example
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.published import describe_models, published_features, text_view
+from cocon.own.partners.given_views import GivenViews
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters

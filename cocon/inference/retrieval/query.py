@@ -4,12 +4,12 @@ import os
 from pathlib import Path
 
 from cocon.datasets.manifest import Video
-from cocon.datasets.typed_ranges import parse_range
 from cocon.errors import DatasetError
 from cocon.export.embeddings import Embeddings
 from cocon.files import VIDEO_SUFFIXES
 from cocon.files.videos import refuse_url
 from cocon.inference.embedding import EmbeddingSpace
+from cocon.own.tables.typed_ranges import parse_range
 from cocon.signals.read import readable_suffixes
 
 Query = Video | str

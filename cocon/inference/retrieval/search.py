@@ -3,7 +3,6 @@
 import os
 from pathlib import Path
 
-from cocon.datasets.given_views import GivenViews
 from cocon.errors import ConfigError
 from cocon.inference.readings import reading_for
 from cocon.inference.retrieval.hits import Hits
@@ -13,6 +12,7 @@ from cocon.inference.retrieval.query import parse_query
 from cocon.inference.saved_model.config import NAME
 from cocon.inference.saved_model.load import Model, model_folder
 from cocon.inference.views.extraction import Machine
+from cocon.own.partners.given_views import GivenViews
 
 
 def search(

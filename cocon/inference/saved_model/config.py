@@ -8,13 +8,13 @@ from pydantic import Field
 
 from cocon.config.schema import Clip, Columns, PositiveInt, Section
 from cocon.config.schema.observed import ObservedName
-from cocon.datasets.labels.for_model import ModelReader
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.export.observed import ObservedConfig
 from cocon.files import fingerprint, write_json
 from cocon.files.folders import unmixed
 from cocon.migrations.models import upgraded_model
+from cocon.own.labels.for_model import ModelReader
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.parts import missing_part
 from cocon.registry.published_models import is_of_student

@@ -16,9 +16,9 @@ import xxhash
 from pydantic import BaseModel
 
 from cocon.datasets.chunks import extent_of
+from cocon.datasets.copies import FRAMES, signature
+from cocon.datasets.digests import Digests, digest, digest_frames
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.copies import FRAMES, signature
-from cocon.datasets.own.digests import Digests, digest, digest_frames
 from cocon.files.sampled_hash import sampled_hash
 from cocon.shards import ShardSet
 from cocon.timelines.classifier.intervals import complement, covered, merged, within
@@ -60,7 +60,7 @@ class Learned(BaseModel):
         pseudo_labelled: the footage that self-training has labelled, if there is any.
         pretrained: the footage that its encoders were pretrained on, if it has any.
         partners: the files of other modalities that belong to any of these clips.
-        digests: the :mod:`~cocon.datasets.own.digests` of these clips, in Base64, if the model reads rgb.
+        digests: the :mod:`~cocon.datasets.digests` of these clips, in Base64, if the model reads rgb.
     """
 
     files: dict[str, list[Part]] = {}

@@ -18,9 +18,8 @@ from cocon.classifiers.clips.multi_label import fit_multi_label
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.config.schema import Clip, Dataset, Linear, PositiveInt, Retrieval
 from cocon.config.schema.evaluation import ClassifierSwitches, EnsembleViews
-from cocon.datasets.labels.sets import labels_in
+from cocon.datasets.label_sets import labels_in
 from cocon.datasets.manifest import TRAIN, Video, dataset_name, read_manifest, splits_of
-from cocon.datasets.own.observed import partner_paths
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.fusion import fit_classifier, fit_similarity, read_teachers
 from cocon.evaluation.retrieval import fit_scaler
@@ -53,6 +52,7 @@ from cocon.inference.saved_model.learned import Learned, digests_of
 from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.saved_model.onnx_files import needed_to_predict
 from cocon.inference.views.extraction import Machine
+from cocon.own.partners.observed import partner_paths
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import ENSEMBLE, PHOTOGRAPH, SECOND_VIDEO, by_origin
 from cocon.shards import ShardSet

@@ -18,7 +18,6 @@ from cocon.data.reader import read_windows
 from cocon.data.signal_clips import SignalClips, open_view
 from cocon.data.windows import eval_windows
 from cocon.datasets.manifest import OK, SKIPPED, Video
-from cocon.datasets.partners.cameras import second_clip
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
 from cocon.features.clips.selection import stored_views
@@ -36,6 +35,7 @@ from cocon.inference.views.traits import clip_traits, picture_traits
 from cocon.inference.views.windows import Windows, joined_windows
 from cocon.installation import how_to_install, is_installed
 from cocon.machine.host import available_cores, is_forked
+from cocon.own.partners.cameras import second_clip
 from cocon.registry.published_models import is_of_student
 from cocon.registry.views import MOBILENET, by_origin, shards_of, view_named
 from cocon.shards import ShardSet

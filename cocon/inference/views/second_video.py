@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Sequence
 
 from cocon.datasets.manifest import Video
-from cocon.datasets.partners.cameras import extent_at_rate, second_chunks
 from cocon.export.embeddings import video_status
 from cocon.inference.archive.store import may_pass
 from cocon.inference.views.features import FeatureExtractor
+from cocon.own.partners.cameras import extent_at_rate, second_chunks
 from cocon.registry.views import view_named
 from cocon.timelines.classifier.classifier import StepClassifier
 from cocon.timelines.features.components import StepFeatures

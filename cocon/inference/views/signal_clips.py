@@ -10,9 +10,9 @@ import numpy as np
 
 from cocon.data.signal_clips import SignalClips
 from cocon.datasets.manifest import Video
-from cocon.datasets.partners.placing import ClipFile
 from cocon.errors import DatasetError
 from cocon.files import leftovers
+from cocon.own.partners.placing import ClipFile
 from cocon.registry.views import view_named
 from cocon.shards.signals import SHARD, write_signals
 from cocon.signals.measures import Measures

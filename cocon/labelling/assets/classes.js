@@ -27,7 +27,7 @@ function keepClasses(isKept) {
 // The reader of the table refuses names that differ in capitals or blanks only.
 const plain = (name) => name.normalize("NFC").toLowerCase().replace(/\s/g, "");
 
-// As cocon.datasets.labels.cells.combined_labels: return the names that consist of others, or of another's parts.
+// As cocon.own.labels.cells.combined_labels: return the names that consist of others, or of another's parts.
 function combinedNames(names) {
   const parts = names.map((name) => name.split(/[,+&/]/).map((part) => part.replace(/^[\s[\](){}'"]+|[\s[\](){}'"]+$/g, "")).filter(Boolean));
   const unordered = (some) => [...new Set(some)].sort().join();

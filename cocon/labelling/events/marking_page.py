@@ -9,13 +9,13 @@ from typing import Any
 import numpy as np
 
 from cocon.datasets.chunks import range_id
-from cocon.datasets.columns import CARRIED
-from cocon.datasets.own.label_table import LabelTable
 from cocon.files import write_text
 from cocon.labelling.events.excerpts import Excerpt
 from cocon.labelling.events.playback import prepare_playback
 from cocon.labelling.page import dated_rows, render_page, shared_data
 from cocon.migrations.browser_answers import script_for_marks
+from cocon.own.tables.columns import CARRIED
+from cocon.own.tables.label_table import LabelTable
 from cocon.text.terminal import printable
 from cocon.timelines.annotations import NONE
 from cocon.timelines.annotations.annotation import UNWATCHED

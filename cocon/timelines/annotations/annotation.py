@@ -9,7 +9,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from cocon.config.schema import Columns
-from cocon.datasets.labels import sets
+from cocon.datasets import label_sets as sets
 from cocon.errors import DatasetError
 from cocon.text.tables import cell_text, check_text
 from cocon.text.terminal import printable

@@ -13,8 +13,8 @@ from itertools import accumulate, pairwise
 from pathlib import Path
 
 from cocon.config.schema import Columns
-from cocon.datasets.columns import named
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import named
 from cocon.text.dialects import Rows
 from cocon.text.tables import cell_text
 from cocon.text.times import parse_time

@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from cocon.datasets.columns import named
-from cocon.datasets.time_columns import SECONDS_OF, UNITS, is_time
 from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
+from cocon.own.tables.columns import named
+from cocon.own.tables.time_columns import SECONDS_OF, UNITS, is_time
 from cocon.text.tables import Sheet, cell_text
 from cocon.text.times import parse_time
 from cocon.timelines.annotations.annotation import Annotation, Context

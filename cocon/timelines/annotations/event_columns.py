@@ -6,7 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from cocon.config.schema import Columns
-from cocon.datasets.columns import (
+from cocon.datasets.manifest import role_of
+from cocon.errors import DatasetError
+from cocon.own.tables.columns import (
     ACCEPTED_AT,
     ACCEPTED_LABEL,
     CARRIED,
@@ -23,9 +25,8 @@ from cocon.datasets.columns import (
     to_type,
     usual_column,
 )
-from cocon.datasets.manifest import role_of
-from cocon.datasets.split_column import name_flagged_split
-from cocon.datasets.time_columns import (
+from cocon.own.tables.split_column import name_flagged_split
+from cocon.own.tables.time_columns import (
     FRAMES,
     SECONDS,
     UNITS,
@@ -36,7 +37,6 @@ from cocon.datasets.time_columns import (
     range_columns,
     unit_of,
 )
-from cocon.errors import DatasetError
 from cocon.text.tables import Sheet, Table
 from cocon.text.times import parse_time
 from cocon.text.words import listed

@@ -8,10 +8,10 @@ from functools import cache
 from itertools import pairwise
 from operator import attrgetter
 
-from cocon.datasets.columns import ACCEPTED_AT, CARRIED, Row, is_edited, known_names, named, to_type
-from cocon.datasets.time_columns import FRAMES, in_seconds, is_time, times_of_frames, value_of
-from cocon.datasets.typed_ranges import parse_range
 from cocon.errors import ConfigError, DatasetError
+from cocon.own.tables.columns import ACCEPTED_AT, CARRIED, Row, is_edited, known_names, named, to_type
+from cocon.own.tables.time_columns import FRAMES, in_seconds, is_time, times_of_frames, value_of
+from cocon.own.tables.typed_ranges import parse_range
 from cocon.text.tables import Sheet, Table
 from cocon.timelines.annotations.annotation import (
     NONE,

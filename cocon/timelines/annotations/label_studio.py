@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from cocon.datasets.columns import named
 from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
+from cocon.own.tables.columns import named
 from cocon.timelines.annotations.annotation import (
     Annotation,
     Context,

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from cocon.datasets.columns import named, to_type
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import named, to_type
 from cocon.text.words import listed
 from cocon.timelines.annotations.annotation import Context, Export, NoAnnotationsError
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from cocon.datasets.columns import split_number
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import split_number
 from cocon.text.words import listed, look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export, without_events
 

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 from itertools import combinations
 from typing import NamedTuple
 
-from cocon.datasets.columns import to_type
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import to_type
 from cocon.text.words import counted, listed, look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export
 from cocon.timelines.annotations.stretches import span_of

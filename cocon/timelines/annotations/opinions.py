@@ -4,8 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 
-from cocon.datasets.columns import to_type
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import to_type
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export, without_events
 from cocon.timelines.annotations.event_table import TABLE

@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from itertools import dropwhile, pairwise, zip_longest
 
 from cocon.config.schema import Columns
-from cocon.datasets.columns import REMARKS, named, to_type
-from cocon.datasets.time_columns import FRAMES, SECONDS_OF, UNITS, clock_unit, has_pair, is_time, unit_of
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import REMARKS, named, to_type
+from cocon.own.tables.time_columns import FRAMES, SECONDS_OF, UNITS, clock_unit, has_pair, is_time, unit_of
 from cocon.text.dialects import Rows
 from cocon.text.tables import Sheet, cell_text
 from cocon.text.times import parse_time

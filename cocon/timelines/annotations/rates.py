@@ -3,7 +3,7 @@
 import math
 from pathlib import Path
 
-from cocon.datasets.time_columns import is_time
+from cocon.own.tables.time_columns import is_time
 from cocon.signals.recordings import signal_at
 from cocon.text.times import parse_time
 from cocon.timelines.annotations.annotation import Export

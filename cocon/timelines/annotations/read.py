@@ -14,10 +14,10 @@ from itertools import islice
 from pathlib import Path
 
 from cocon.config.schema import Columns
-from cocon.datasets.columns import check_found, known_names, usual_column
-from cocon.datasets.labels.sets import labels_in
+from cocon.datasets.label_sets import labels_in
 from cocon.errors import DatasetError
 from cocon.files.written import is_unchanged_wherever_written
+from cocon.own.tables.columns import check_found, known_names, usual_column
 from cocon.signals.recordings import signal_at
 from cocon.text.json_rows import JSON_HINT
 from cocon.text.messages import log_once

@@ -4,8 +4,8 @@ from itertools import pairwise
 
 import numpy as np
 
-from cocon.datasets.columns import named, to_type
-from cocon.datasets.own.label_columns import LABEL_NAMES, label_columns
+from cocon.own.tables.columns import named, to_type
+from cocon.own.tables.label_columns import LABEL_NAMES, label_columns
 from cocon.signals.clock import SignalFile
 from cocon.text.words import listed
 from cocon.timelines.annotations.annotation import NONE, Annotation, Context, Export, NoAnnotationsError

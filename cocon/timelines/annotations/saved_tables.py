@@ -14,7 +14,7 @@ from itertools import combinations, product
 from pathlib import Path
 from typing import NamedTuple
 
-from cocon.datasets.columns import ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
+from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export
 from cocon.timelines.annotations.observers import SecondOpinion

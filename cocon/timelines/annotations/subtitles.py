@@ -8,9 +8,9 @@ from pathlib import Path
 from urllib.parse import quote, unquote
 
 from cocon import system
-from cocon.datasets.columns import to_type
 from cocon.errors import DatasetError
 from cocon.files import write_text
+from cocon.own.tables.columns import to_type
 from cocon.text.decoding import read_text
 from cocon.text.times import parse_time, timestamp
 from cocon.timelines.annotations.annotation import (

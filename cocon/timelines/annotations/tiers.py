@@ -10,8 +10,8 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from cocon.config.schema import Columns
-from cocon.datasets.columns import REMARKS, named, to_type
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import REMARKS, named, to_type
 from cocon.text.words import listed, look_alike
 from cocon.timelines.annotations.annotation import Annotation, Export, NoAnnotationsError
 

@@ -4,9 +4,9 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from cocon.datasets.columns import Row, named, to_type
-from cocon.datasets.time_columns import FRAMES, SECONDS_OF, UNITS, RangeColumns, is_time
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import Row, named, to_type
+from cocon.own.tables.time_columns import FRAMES, SECONDS_OF, UNITS, RangeColumns, is_time
 from cocon.signals.clock import SignalFile
 from cocon.signals.dates import DAY, FIRST_UNIX_TIME, LAST_UNIX_TIME, UNIX_UNITS, Moment, parse_moment
 from cocon.signals.recordings import signal_at

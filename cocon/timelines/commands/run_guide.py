@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.run_guide import Choices, Guide
 from cocon.config import flat
 from cocon.config.editing import set_value
 from cocon.config.reading import read_file
@@ -16,10 +15,11 @@ from cocon.config.schema import Config, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, read_manifest
-from cocon.datasets.own.layout import layout_to_train
-from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.preview import preview
 from cocon.errors import ConfigError
+from cocon.own.commands.run_guide import Choices, Guide
+from cocon.own.partners.observed import with_own_files
+from cocon.own.tables.layout import layout_to_train
 from cocon.text.terminal import aligned, duration, printable, say
 from cocon.timelines.marking.saved_marks import check_marks_are_used
 from cocon.timelines.motifs.names import read_motif_names

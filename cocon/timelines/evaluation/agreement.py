@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.own.observed import with_own_files
+from cocon.own.partners.observed import with_own_files
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.read import Reading
 from cocon.timelines.classifier.annotated import Annotated, Stretch

@@ -8,12 +8,12 @@ from pathlib import Path
 
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.chunks import range_id
-from cocon.datasets.known.set_aside import read_set_aside
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
-from cocon.datasets.own.label_table import LabelTable
-from cocon.datasets.own.observed import with_own_files
-from cocon.datasets.own.table_owner import project_cell, read_settings
 from cocon.errors import CoConError, DatasetError
+from cocon.own.known.set_aside import read_set_aside
+from cocon.own.partners.observed import with_own_files
+from cocon.own.tables.label_table import LabelTable
+from cocon.own.tables.table_owner import project_cell, read_settings
 from cocon.shards.ranges import range_of
 from cocon.timelines.annotations.read import annotation_files
 from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS

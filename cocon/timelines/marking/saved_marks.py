@@ -17,10 +17,10 @@ from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import ACCEPTED_AT, PROJECT, accepted_at, is_edited, rows_of
 from cocon.datasets.manifest import TEST, TRAIN
-from cocon.datasets.own.table_owner import is_of_project, project_cell, read_settings
 from cocon.errors import CoConError, DatasetError
+from cocon.own.tables.columns import ACCEPTED_AT, PROJECT, accepted_at, is_edited, rows_of
+from cocon.own.tables.table_owner import is_of_project, project_cell, read_settings
 from cocon.text.tables import open_table
 from cocon.text.terminal import duration, printable
 from cocon.text.times import parse_time

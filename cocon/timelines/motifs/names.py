@@ -3,8 +3,8 @@
 import re
 from pathlib import Path
 
-from cocon.datasets.columns import rows_of
 from cocon.errors import DatasetError
+from cocon.own.tables.columns import rows_of
 from cocon.text.tables import check_text, open_table
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import as_meant

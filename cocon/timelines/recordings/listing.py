@@ -14,17 +14,17 @@ from cocon.config.schema import Columns, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.chunks import chunks_of, range_id, stretches_of
 from cocon.datasets.frame_folders import reading_of
-from cocon.datasets.grouping import families
 from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
-from cocon.datasets.own.folder import with_dealt_roles
-from cocon.datasets.own.observed import observed_files, with_own_files
-from cocon.datasets.own.ranges import by_file, overlapping
-from cocon.datasets.partners.cameras import second_chunks
+from cocon.datasets.ranges import by_file, overlapping
 from cocon.datasets.splits import pretraining_videos
 from cocon.errors import CoConError, DatasetError
 from cocon.files.absent_videos import is_absent
+from cocon.own.folder.listing import with_dealt_roles
+from cocon.own.partners.cameras import second_chunks
+from cocon.own.partners.observed import observed_files, with_own_files
+from cocon.own.split.grouping import families
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
 from cocon.text.words import counted

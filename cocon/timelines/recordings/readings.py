@@ -8,11 +8,11 @@ from itertools import pairwise
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.labels.table import only_seems_to_have_times
-from cocon.datasets.own.layout import layout_to_train
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import measured
 from cocon.files.read_once import open_cache
+from cocon.own.labels.table import only_seems_to_have_times
+from cocon.own.tables.layout import layout_to_train
 from cocon.timelines.annotations.layout import LaidOut
 from cocon.timelines.annotations.read import Reading, read_annotations
 from cocon.video import Footage, VideoError

@@ -8,12 +8,12 @@ from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import extent_of, within
-from cocon.datasets.grouping import joined_groups
 from cocon.datasets.manifest import TRAIN, Video
-from cocon.datasets.own.layout import layout_to_train, other_files
-from cocon.datasets.partners.cameras import without_second_videos
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
+from cocon.own.partners.cameras import without_second_videos
+from cocon.own.split.grouping import joined_groups
+from cocon.own.tables.layout import layout_to_train, other_files
 from cocon.signals.finding import is_overlay
 from cocon.signals.recordings import recording_id, signals_below
 from cocon.timelines.annotations import NONE

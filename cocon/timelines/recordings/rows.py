@@ -8,14 +8,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import Row, read_rows
-from cocon.datasets.labels.cells import combined_labels
-from cocon.datasets.labels.rows import spell_alike
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
-from cocon.datasets.own import folder
-from cocon.datasets.own.layout import layout_to_train, of_recordings
-from cocon.datasets.own.ranges import check_ends
+from cocon.datasets.ranges import check_ends
 from cocon.errors import DatasetError
+from cocon.own.folder import listing as folder
+from cocon.own.labels.cells import combined_labels
+from cocon.own.labels.rows import spell_alike
+from cocon.own.tables.columns import Row, read_rows
+from cocon.own.tables.layout import layout_to_train, of_recordings
 from cocon.timelines.annotations import NONE, VideoNames
 from cocon.timelines.annotations.annotation import Annotation, as_meant
 from cocon.timelines.annotations.observers import SecondOpinion

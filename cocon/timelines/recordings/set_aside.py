@@ -11,12 +11,12 @@ from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import STRETCH, range_id
-from cocon.datasets.grouping import connected, families, joined_groups
 from cocon.datasets.known.ledger import knows_its_files
-from cocon.datasets.known.set_aside import last_choice
 from cocon.datasets.manifest import TEST, TRAIN
-from cocon.datasets.own.folder_table import TEST_ONE_IN
 from cocon.datasets.splits import sorted_by_hash
+from cocon.own.folder.folder_table import TEST_ONE_IN
+from cocon.own.known.set_aside import last_choice
+from cocon.own.split.grouping import connected, families, joined_groups
 from cocon.shards.ranges import range_of
 from cocon.timelines.recordings.events import NONE, Event
 from cocon.timelines.recordings.recording import Recording, length, rows_of

@@ -6,12 +6,15 @@ from pathlib import Path
 from cocon.config.schema import FolderDataset, Recipe
 from cocon.config.schema.datasets import USUAL_MOTIFS
 from cocon.config.schema.observed import ObservedView
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
-from cocon.datasets.own.observed import with_own_files
-from cocon.datasets.own.signal_folders import name_of_view
-from cocon.datasets.own.subjects import Subjects, share_of_subject
 from cocon.errors import ConfigError, DatasetError
+from cocon.own.folder.signal_folders import name_of_view
+from cocon.own.partners.given_views import GivenViews
+from cocon.own.partners.observed import with_own_files
+from cocon.own.setup.chooser import Chooser, Given
+from cocon.own.setup.new_settings import NewSettings
+from cocon.own.setup.recipe_choice import RECIPE
+from cocon.own.setup.subjects import Subjects, share_of_subject
 from cocon.registry.protocols import STEP
 from cocon.registry.views import SWAY, WHOLE
 from cocon.signals.finding import signal_files
@@ -25,9 +28,6 @@ from cocon.timelines.workflow.recipe_choice import (
     why_clips,
 )
 from cocon.timelines.workflow.time_step import keys_of_step, step_for
-from cocon.workflow.setup.chooser import Chooser, Given
-from cocon.workflow.setup.new_settings import NewSettings
-from cocon.workflow.setup.recipe_choice import RECIPE
 
 
 class RecordingsChooser(Chooser):

@@ -8,7 +8,7 @@ from cocon.config.keys_read import clip_settings, mirror_settings
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.identity import as_text, digest_of
 from cocon.datasets.manifest import TEST
-from cocon.datasets.own.unlabelled import is_untrimmed
+from cocon.datasets.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
 from cocon.files import fingerprint
 from cocon.registry.protocols import SEGMENTATION, STEP

@@ -1,6 +1,6 @@
 """The summary, the report and the model of recordings: those of clips, with timelines or motifs."""
 
-from cocon.datasets.own.unlabelled import has_classes, has_report, why_no_accuracy
+from cocon.datasets.unlabelled import has_classes, has_report, why_no_accuracy
 from cocon.timelines.motifs.result import NO_ACCURACY
 from cocon.timelines.workflow import events
 from cocon.timelines.workflow.motifs import motif_files

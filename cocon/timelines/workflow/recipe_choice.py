@@ -12,15 +12,15 @@ from cocon.config.load import load_config
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.folder_table import table_from_folder
-from cocon.datasets.own.observed import with_own_files
-from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
+from cocon.own.folder.folder_table import table_from_folder
+from cocon.own.partners.observed import with_own_files
+from cocon.own.setup.recipe_choice import RECIPE, Choice, keys_of_crops
+from cocon.own.setup.subjects import Subjects
 from cocon.signals.recordings import signals_below
 from cocon.timelines.recordings.recording import length
 from cocon.timelines.recordings.rows import has_times
-from cocon.workflow.setup.recipe_choice import RECIPE, Choice, keys_of_crops
 
 log = logging.getLogger(__name__)
 

@@ -32,14 +32,11 @@ from cocon.datasets.identity import (
     tracked,
     training_of,
 )
-from cocon.datasets.known.comparison import Comparison
 from cocon.datasets.known.ledger import knows_its_files, read_known_files, update_ledger
-from cocon.datasets.known.refusals import refuse_former_names
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, videos_of
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
 from cocon.datasets.registry import listing_of
-from cocon.datasets.seen import Relatives
 from cocon.datasets.split_checks import seen_in_pretraining
 from cocon.datasets.splits import (
     ANY,
@@ -51,6 +48,10 @@ from cocon.datasets.splits import (
 )
 from cocon.errors import CoConError, DatasetError
 from cocon.files.absent_videos import is_absent, use_stand_ins
+from cocon.own.known.comparison import Comparison
+from cocon.own.known.refusals import refuse_former_names
+from cocon.own.split.seen import Relatives
+from cocon.own.workflow.moved_folder import follow_moved_folder
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
@@ -60,7 +61,6 @@ from cocon.text.terminal import printable
 from cocon.text.words import counted
 from cocon.video.reading import READING, Reading
 from cocon.workflow.records.fingerprints import PICTURES, Fingerprints
-from cocon.workflow.records.moved_folder import follow_moved_folder
 from cocon.workflow.records.rounds import as_pretrained
 from cocon.workflow.records.times import ResultTimes
 
@@ -471,7 +471,7 @@ class VideoLists:
 
 
 def _review_observed_views(settings: Dataset, listing: Listing) -> None:
-    from cocon.datasets.partners.review import describe_pairing, doubts_about_pairing  # it loads all readers
+    from cocon.own.partners.review import describe_pairing, doubts_about_pairing  # it loads all readers
 
     for name in settings.observed:
         for line in describe_pairing(name, settings, listing):

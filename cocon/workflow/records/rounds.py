@@ -8,7 +8,7 @@ from cocon.config.schema import Config
 from cocon.datasets.identity import tracked
 from cocon.datasets.known.ledger import is_inherited
 from cocon.datasets.manifest import TRAIN, Video, read_manifest
-from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
+from cocon.datasets.unlabelled import takes_any_table, uses_unlabelled
 from cocon.errors import DatasetError
 from cocon.workflow.records.store import Records, read
 

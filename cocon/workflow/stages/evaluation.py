@@ -22,8 +22,8 @@ from cocon.config.schema import Config, Finetune, FolderDataset
 from cocon.config.schema.config import SWEPT_LABELS
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches
 from cocon.datasets.manifest import TRAIN, VALIDATION
-from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
+from cocon.datasets.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import (
     ENSEMBLE,

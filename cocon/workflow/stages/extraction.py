@@ -16,8 +16,8 @@ from cocon.config.keys_read import Document
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.extraction import DECODING
 from cocon.datasets.identity import as_text, identity_of_table
-from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.splits import ANY
+from cocon.datasets.unlabelled import takes_any_table
 from cocon.errors import CoConError, ConfigError
 from cocon.files import weights
 from cocon.files.hub import check_available, model_files
@@ -27,11 +27,11 @@ from cocon.registry.views import VIEWS, view_named
 from cocon.shards.writer import previous_shard
 from cocon.training.source_code import extraction_code, extractor_code
 from cocon.versions import STAGES, extraction_version
+from cocon.workflow.backend_choice import uses_conda
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.project import Project, split_of_suffix
 from cocon.workflow.records.lists import said_by_shard
 from cocon.workflow.records.rounds import has_kept_encoders
-from cocon.workflow.setup.backend_choice import uses_conda
 from cocon.workflow.stages.readings import reading_options, reading_settings
 
 _SOURCE = {"videos", "lists", "archives", "from_archives"}

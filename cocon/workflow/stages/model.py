@@ -4,7 +4,7 @@ from collections.abc import Collection
 
 from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
 from cocon.datasets.manifest import TRAIN
-from cocon.datasets.own.unlabelled import has_report, uses_unlabelled
+from cocon.datasets.unlabelled import has_report, uses_unlabelled
 from cocon.errors import ConfigError
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import TAUGHT_VIEWS

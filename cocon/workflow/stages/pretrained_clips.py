@@ -11,8 +11,8 @@ from cocon.datasets.identity import identity_of_training, tracked
 from cocon.datasets.known.files import whole_id
 from cocon.datasets.known.ledger import is_inherited
 from cocon.datasets.manifest import TRAIN, Video, read_manifest
-from cocon.datasets.own.unlabelled import is_untrimmed, takes_any_table
 from cocon.datasets.splits import role_in
+from cocon.datasets.unlabelled import is_untrimmed, takes_any_table
 from cocon.files import fingerprint
 from cocon.signals.clock import SignalFile
 from cocon.workflow.jobs import Job

@@ -9,7 +9,7 @@ from typing import Any
 from cocon.config.keys_read import protocol_settings, shown_in_report
 from cocon.datasets import registry
 from cocon.datasets.manifest import VALIDATION
-from cocon.datasets.own.unlabelled import why_no_accuracy
+from cocon.datasets.unlabelled import why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.evaluation.paper import TESTED_ON
 from cocon.evaluation.paper_differences import paper_differences

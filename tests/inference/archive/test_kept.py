@@ -10,7 +10,6 @@ from typing import Any
 import numpy as np
 import pytest
 
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.inference.archive import inputs
 from cocon.inference.archive.computation import Computation
@@ -21,6 +20,7 @@ from cocon.inference.saved_model.load import Model
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk
 from cocon.inference.views.windows import Windows
+from cocon.own.partners.given_views import GivenViews
 from cocon.video import Span
 from tests.inference.archive.edits import damage, overwrite
 from tests.inference.project import Project, cocon, write_video

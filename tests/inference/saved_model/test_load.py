@@ -13,7 +13,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.by_class import ByClass, ClassMean
@@ -28,6 +27,7 @@ from cocon.inference.saved_model.config import read_config
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.worker import Worker
+from cocon.own.tables.inputs import videos_from
 from cocon.shards import ShardSet
 from cocon.video import Span
 from tests.inference.project import CLASSES, Project, cocon, write_video

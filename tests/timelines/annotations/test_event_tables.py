@@ -8,13 +8,13 @@ import openpyxl
 import pytest
 
 from cocon.cli import main
-from cocon.commands.run_folder import describe_folder
-from cocon.commands.run_guide import Choices
 from cocon.config import PROGRAM
 from cocon.config.load import load_config
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
+from cocon.own.commands.run_folder import describe_folder
+from cocon.own.commands.run_guide import Choices
 from cocon.timelines.annotations import NONE, read_annotations
 from cocon.timelines.recordings.listing import list_untrimmed
 

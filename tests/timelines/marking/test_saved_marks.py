@@ -23,15 +23,15 @@ from hypothesis.stateful import (
 )
 
 from cocon.cli import main
-from cocon.commands.run_folder import Choices, describe_folder
 from cocon.config import PROGRAM
 from cocon.config.load import load_config
-from cocon.datasets.columns import PROJECT
-from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import write_manifest
-from cocon.datasets.own.table_owner import read_settings
 from cocon.errors import DatasetError
 from cocon.labelling.suggestions import suggest
+from cocon.own.commands.run_folder import Choices, describe_folder
+from cocon.own.partners.given_views import GivenViews
+from cocon.own.tables.columns import PROJECT
+from cocon.own.tables.table_owner import read_settings
 from cocon.timelines.annotations import NONE
 from cocon.timelines.recordings.listing import list_untrimmed
 from tests.releases.archives import begin_with

@@ -9,8 +9,8 @@ import pytest
 
 from benchmarks.arena import Arena
 from cocon.config.schema import FolderDataset
-from cocon.datasets.given_views import GivenViews
 from cocon.errors import ConfigError, DatasetError
+from cocon.own.partners.given_views import GivenViews
 from cocon.signals.finding import signal_files
 from cocon.signals.measures import Measures
 from cocon.timelines.annotations import NONE

@@ -8,14 +8,14 @@ import pytest
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.findings import check_videos
-from cocon.datasets.known.comparison import Comparison
 from cocon.datasets.known.ledger import Ledger, write_ledger
+from cocon.own.known.comparison import Comparison
+from cocon.own.workflow.changes import changes_since_last_run
 from cocon.timelines.annotations import NONE
 from cocon.timelines.recordings import recording
 from cocon.timelines.recordings.events import Event
 from cocon.timelines.recordings.listing import Untrimmed, list_untrimmed
 from cocon.video import Span
-from cocon.workflow.records.changes import changes_since_last_run
 
 LEDGER = Path("results/known_files.json")
 

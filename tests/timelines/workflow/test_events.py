@@ -13,8 +13,6 @@ import pytest
 import cocon
 from benchmarks.video_files import write
 from cocon.cli import main
-from cocon.datasets.inputs import videos_from
-from cocon.datasets.known.set_aside import read_set_aside
 from cocon.evaluation.ablation import read_ablation
 from cocon.features.clips.table import read_features
 from cocon.inference.metrics import AllSeenError
@@ -22,6 +20,8 @@ from cocon.inference.retrieval import in_project
 from cocon.inference.saved_model.config import encoder_file
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.features import FeatureExtractor
+from cocon.own.known.set_aside import read_set_aside
+from cocon.own.tables.inputs import videos_from
 from tests.commands.test_run import cocon_run
 from tests.tiny_published import tiny_model
 

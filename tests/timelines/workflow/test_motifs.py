@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from cocon.commands.run_folder import describe_folder
-from cocon.commands.run_guide import Choices
 from cocon.config.load import load_config
 from cocon.config.schema import Config
-from cocon.datasets.given_views import GivenViews
-from cocon.datasets.own.subjects import Subjects
 from cocon.errors import ConfigError
+from cocon.own.commands.run_folder import describe_folder
+from cocon.own.commands.run_guide import Choices
+from cocon.own.partners.given_views import GivenViews
+from cocon.own.setup.subjects import Subjects
 from cocon.timelines.recordings.events import NONE, Event
 from cocon.timelines.recordings.time_step import time_step_of
 from cocon.timelines.workflow.events import instants

@@ -5,12 +5,12 @@ import pytest
 import yaml
 
 from benchmarks.video_files import write
-from cocon.commands.run_folder import describe_folder
-from cocon.commands.run_guide import Choices
 from cocon.config import PROGRAM
 from cocon.config.load import load_config
+from cocon.own.commands.run_folder import describe_folder
+from cocon.own.commands.run_guide import Choices
+from cocon.own.setup.new_project import start_project
 from cocon.timelines.recordings.time_step import time_step_of
-from cocon.workflow.setup.new_project import start_project
 from tests.releases.archives import begin_with
 from tests.timelines.classifier.made_up import Marked, rows_of
 

@@ -16,8 +16,8 @@ from cocon.features.clips.table import read_features
 from cocon.workflow.records.retraining import Clips, RetrainingThreshold
 from cocon.workflow.stages.pretrained_clips import threshold_of
 from tests.commands.test_run import cocon_run
-from tests.datasets.known.projects import WITHOUT_SPLIT, SmallProject
 from tests.inference.project import write_video
+from tests.own.known.projects import WITHOUT_SPLIT, SmallProject
 from tests.releases.archives import unpacked
 from tests.workflow.conftest import jobs_in
 from tests.workflow.records.test_rounds import RECIPE, RESULTS, classes, run

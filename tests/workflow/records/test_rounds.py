@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cocon.datasets.known.set_aside import read_set_aside
 from cocon.datasets.manifest import read_manifest, videos_of
 from cocon.labelling.suggestions import suggest
+from cocon.own.known.set_aside import read_set_aside
 from tests.commands.test_run import cocon_run
 from tests.inference.project import write_video
 from tests.workflow.conftest import jobs_in

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from cocon.config.load import load_settings
-from cocon.datasets.given_views import GivenViews
 from cocon.errors import CoConError
+from cocon.own.partners.given_views import GivenViews
 from cocon.workflow.project import Project
 from cocon.workflow.stages import extraction
 from cocon.workflow.stages.readings import reading_options

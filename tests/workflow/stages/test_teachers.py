@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from cocon.commands.run_folder import chosen_keys
-from cocon.commands.run_guide import Choices
 from cocon.config.load import load_settings
+from cocon.own.commands.run_folder import chosen_keys
+from cocon.own.commands.run_guide import Choices
 from cocon.workflow.project import Project
 from cocon.workflow.stages import evaluation, extraction, model
 from cocon.workflow.stages.evaluated import summary_rows

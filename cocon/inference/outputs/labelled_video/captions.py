@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.datasets.time_columns import in_seconds
 from cocon.inference.outputs.result import Result
 from cocon.inference.persons.person import Person
+from cocon.own.tables.time_columns import in_seconds
 from cocon.text.words import clauses_of
 from cocon.timelines.annotations.subtitles import POINT_SHOWN
 from cocon.timelines.prediction.scores import NONE

@@ -1,0 +1,1 @@
+"""What ``cocon run`` does for a folder of videos."""

@@ -1,0 +1,150 @@
+"""Puts the accuracy of a run beside that of the run before it.
+
+``<results>/<data set>/last_accuracy.json`` has the result of the last ``cocon run``, and says which test
+clips were right. Clips count by their content there, so that moved ones are compared too. Of
+recordings, it has the main figures in words.
+"""
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from pkgutil import resolve_name
+from statistics import mean
+
+from cocon.config.schema import Config
+from cocon.datasets.manifest import TEST, read_manifest
+from cocon.datasets.unlabelled import uses_unlabelled
+from cocon.errors import CoConError
+from cocon.evaluation.scores import hits_in
+from cocon.evaluation.summary import read_summary
+from cocon.files import fingerprint, sha256_of, write_json
+from cocon.files.checked import as_type, read_object
+from cocon.registry.forms import form_named
+from cocon.text.words import counted
+from cocon.workflow.project import Paths
+from cocon.workflow.records.copies import Contents
+from cocon.workflow.records.store import read
+
+_FILE = "last_accuracy.json"
+
+
+@dataclass(frozen=True)
+class _Outcome:
+    """The headline of a run.
+
+    Attributes:
+        results: a fingerprint of the summary and of the table of videos that it comes from.
+        accuracy: the top-1 accuracy, from 0 to 1.
+        tested: the number of test clips.
+        hits: whether each of them is right, by its content.
+        role: whether they are ``test`` or ``validation`` clips.
+        class_mean: the mean accuracy per class, if the result leads with it.
+        classes: the number of classes; None if it was not noted.
+    """
+
+    results: str
+    accuracy: float
+    tested: int
+    hits: dict[str, bool]
+    role: str = TEST
+    class_mean: float | None = None
+    classes: int | None = None
+
+
+def note_first_accuracy(config: Config, name: str) -> None:
+    """Before a run, note the result of a data set that ``snakemake`` has finished."""
+    if not (config.results / name / _FILE).exists():
+        compare_accuracy(config, name)
+
+
+def compare_accuracy(config: Config, name: str) -> str:
+    """Note the result of a data set, and return a line that compares it with the last, if it is new."""
+    file = config.results / name / _FILE
+    if headline := form_named(config.datasets[name].form).headline:
+        return _compare_headlines(file, resolve_name(headline))
+    if config.datasets[name].is_multi_label:
+        return _compare_headlines(file, _multi_label_headline)
+    now = _outcome(config, name) if uses_unlabelled(config.datasets[name]) else None
+    before = _read(file)
+    if now is None or (before and before.results == now.results):
+        return ""
+    with suppress(CoConError, OSError):  # results may be read-only
+        write_json(file, asdict(now))
+    if before is None or before.role != now.role:
+        return ""
+    if before.classes not in (None, now.classes):
+        return f"The previous run had {before.classes:,} classes, so its accuracy is not comparable."
+    clips = counted(now.tested, f"{now.role} clip")
+    line = (
+        f"top-1 accuracy: {_percent(now.accuracy)} of {clips}; "
+        f"the previous run had {_percent(before.accuracy)} of {before.tested:,}"
+    )
+    shared = now.hits.keys() & before.hits.keys()
+    if shared and now.hits.keys() != before.hits.keys():
+        today, then = (_percent(mean(outcome.hits[clip] for clip in shared)) for outcome in (now, before))
+        line += f"\n  on the {len(shared):,} that both runs have tested: {today}, previously {then}"
+    if now.class_mean is not None and before.class_mean is not None:
+        means = f"{_percent(now.class_mean)}, previously {_percent(before.class_mean)}"
+        line += f"\n  mean accuracy per class: {means}"
+    return line
+
+
+def _compare_headlines(file: Path, headline_of: Callable[[Path], str]) -> str:
+    """Do what :func:`compare_accuracy` does, for a form of data sets that has figures of its own."""
+    results = file.parent
+    before = read(file)
+    try:
+        now = {"results": sha256_of(results / "manifest.csv"), "headline": headline_of(results)}
+        if now == before or not now["headline"]:
+            return ""
+        write_json(file, now)
+    except (CoConError, OSError):  # the results are incomplete, or read-only
+        return ""
+    if "headline" not in before:
+        return ""
+    return f"{now['headline']}\n  the previous run had {before['headline']}"
+
+
+def _multi_label_headline(results: Path) -> str:
+    result = read_summary(results / "summary.json").multi_label
+    return result.metrics.headline if result else ""
+
+
+def _read(file: Path) -> _Outcome | None:
+    with suppress(OSError, ValueError, TypeError, KeyError):
+        return as_type(_Outcome, read_object(file))
+    return None
+
+
+def _outcome(config: Config, name: str) -> _Outcome | None:
+    """Return the headline of a data set's results, or None if these are incomplete or have no accuracy."""
+    paths = Paths(config)
+    files = [Path(paths.summary(name)), Path(paths.manifest(name))]
+    try:
+        summary = read_summary(files[0])
+        videos = read_manifest(files[1])
+        sources = {video.id: video.source for video in videos}
+        if not summary.results:
+            return None
+        headline = summary.headline()
+        accuracy = headline.accuracy
+        contents = Contents(config.results / name)
+        hits = {}
+        for task in (row.task for row in accuracy.rows):
+            run = paths.run_for(name, task.pretraining, task.split)
+            path = paths.scores(name, run, task.pretraining, task.view, task.protocol, task.split)
+            scores = summary.gate.scores(Path(path), task.split).read()
+            for video, is_right in zip(scores["ids"].tolist(), hits_in(scores).tolist(), strict=True):
+                hits[contents.as_stored(video, sources[video]) or video] = is_right
+    except (CoConError, KeyError):
+        return None
+    results = fingerprint(list(map(sha256_of, files)))
+    class_mean = headline.class_mean.value if headline.class_mean else None
+    role = config.datasets[name].evaluate_on
+    classes = len({video.label for video in videos if video.label})
+    return _Outcome(results, accuracy.value, accuracy.n, hits, role, class_mean, classes)
+
+
+def _percent(fraction: float) -> str:
+    return f"{100 * fraction:.1f} %"

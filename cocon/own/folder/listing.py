@@ -1,0 +1,420 @@
+"""Lists a user's own videos: a folder, and a table with the columns video, label, split and group.
+
+Instead of ``split`` the table may have ``split_1``, ``split_2``, ..., or the configuration says into how many
+folds the videos are divided. With ``start`` and ``end`` a row is a range of its file. Without a table, the
+folders say what a video shows.
+"""
+
+import contextlib
+import logging
+import os
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path, PurePosixPath
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.known.ledger import knows_its_files
+from cocon.datasets.label_sets import rarest_labels
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.published import Source
+from cocon.datasets.ranges import with_ranges
+from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
+from cocon.datasets.unlabelled import with_unlabelled
+from cocon.errors import DatasetError
+from cocon.files.absent_videos import is_absent
+from cocon.files.videos import left_out_in_words, videos_below
+from cocon.own.folder.folder_table import deal_splits, on_both_sides, table_from_folder
+from cocon.own.folder.following import FollowedTable, follow_folders, is_followed
+from cocon.own.folder.levels import groups_in_paths
+from cocon.own.folder.paths import path_below, place_of
+from cocon.own.known.kept import with_kept_split, with_kept_split_of_sets
+from cocon.own.labels.files import completed_names, has_file
+from cocon.own.labels.for_training import TrainingReader
+from cocon.own.labels.observers import observer_column
+from cocon.own.labels.rows import check_one_label, merge_repeated, spell_alike
+from cocon.own.labels.table import need_videos_and_labels
+from cocon.own.partners.cameras import without_other_media
+from cocon.own.partners.pairing import pair_files
+from cocon.own.split.grouping import with_whole_groups
+from cocon.own.tables.columns import (
+    ACCEPTED_AT,
+    ACCEPTED_LABEL,
+    COLUMNS,
+    PROJECT,
+    Row,
+    name_groups,
+    read_rows,
+    split_number,
+)
+from cocon.own.tables.split_column import name_flagged_split, role_in_cell
+from cocon.own.tables.time_columns import RangeColumns, range_columns
+from cocon.signals.recordings import recording_id, signal_at, signals_below
+from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
+
+log = logging.getLogger(__name__)
+
+_ADVICE = "put the files below {videos}, or correct the column 'video' of the table"
+#: The temporary role of a video with an empty split cell, until it is assigned to a fold.
+_UNASSIGNED = "divided"
+
+
+def list_videos(settings: FolderDataset) -> list[Video]:
+    """Return a video for every row of the table or, without a table, for every file of the folder.
+
+    Paths in the column ``video`` are relative to the folder; on Windows they have back-slashes. A table that
+    follows its folders counts as it will be once a run has updated it.
+
+    Raises:
+        DatasetError: when the folder, the table or a column is missing, columns of splits contradict each
+            other or the folds, a split has an unknown name, a test video has no label, a video has several,
+            one class is written in two ways, or a range is wrong.
+    """
+    if not settings.videos.is_dir() and not is_absent(settings.videos):
+        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
+    columns, rows, ranges = (
+        in_table(settings, settings.table) if settings.table else _rows_from_folders(settings)
+    )
+    if settings.table:
+        rows = _naming_files(settings, rows)
+    if is_followed(settings):
+        followed = _followed(settings, columns, rows)
+        rows = [*followed.rows, *followed.untrained]
+    rows = TrainingReader.of_dataset(settings).of_rows(
+        settings.table or settings.videos, columns, rows, ranges
+    )
+    if settings.table and settings.use_unlabelled:
+        columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
+    split_columns = columns_of_splits(settings, columns)
+    spell_alike(rows, "group", settings.table or settings.videos)
+    videos = [video_of(settings, row, where, split_columns) for where, row in rows]
+    if ranges:
+        videos = with_ranges(videos, [row for _, row in rows], ranges)
+    if settings.is_multi_label:
+        videos = merge_repeated(videos)
+    elif settings.table:
+        check_one_label(videos, literal=settings.literal_labels)
+    if split_columns["1"] in columns and not settings.folds:
+        return videos
+    if "group" in columns:
+        return with_dealt_roles(settings, videos, grouped=True)
+    paths = [PurePosixPath(video.path.as_posix()) for video in videos]
+    groups = groups_in_paths(paths, (video.label for video in videos))
+    videos = [replace(video, group=group or video.group) for video, group in zip(videos, groups, strict=True)]
+    return with_dealt_roles(settings, videos, grouped=any(groups))
+
+
+def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:
+    """Return the rows of a table that follows its folders, and what they become today.
+
+    Raises:
+        DatasetError: the table cannot be read, or most clips are missing.
+    """
+    assert settings.table is not None
+    columns, rows, _ = in_table(settings, settings.table)
+    rows = _naming_files(settings, rows)
+    return rows, _followed(settings, columns, rows)
+
+
+def _followed(settings: FolderDataset, columns: Sequence[str], rows: Sequence[Row]) -> FollowedTable:
+    return follow_folders(settings, columns, rows, partial(path_below, settings.videos))
+
+
+def _naming_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
+    """Let a row that names only its take mean that take's file: ``a`` is ``a_color.mp4``.
+
+    Where tracks or a sensor stand in the place of videos, ``a.mp4`` likewise means ``a.csv``.
+    """
+    folder = settings.videos
+    view = settings.in_place_of_videos
+    if not view:
+        rows = _with_completed_names(settings, rows)
+    cells = [row["video"] for _, row in rows]
+    places = {cell: place_of(folder, cell)[1] for cell in cells if view or not os.path.splitext(cell)[1]}
+    exists = os.path.isfile if view else os.path.lexists
+    takes = [path for cell, path in places.items() if cell and not (exists(path) or signal_at(path))]
+    if not takes:
+        return rows
+    present = signals_below(folder) if view else without_other_media(list(videos_below(folder)))
+    unnamed = sorted(set(present) - {place_of(folder, cell)[1] for cell in cells})
+    files, _ = pair_files(takes, unnamed, folder, view or "color", home=folder)
+    names = {
+        cell: files[path].relative_to(folder).as_posix() for cell, path in places.items() if path in files
+    }
+    return [(where, row | {"video": names.get(row["video"], row["video"])}) for where, row in rows]
+
+
+def _with_completed_names(settings: FolderDataset, rows: list[Row]) -> list[Row]:
+    """Let an id mean the file of that name. If no row has its file, they may all lie further down."""
+    folder = settings.videos
+    names = {row["video"] for _, row in rows} - {""}
+    incomplete = {name for name in names if not os.path.splitext(name)[1]}
+    if not settings.follow_folders and not any(has_file(folder, name) for name in names):
+        incomplete = names
+    missing = [name for name in incomplete if not has_file(folder, name)]
+    completed = completed_names(missing, folder)
+    return [(where, row | {"video": completed.get(row["video"], row["video"])}) for where, row in rows]
+
+
+def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """Assign roles to videos whose table has no splits: in folds, or with a quarter for testing.
+
+    Args:
+        settings: the data set's section of the configuration.
+        videos: its videos.
+        grouped: whether the table or the paths name groups.
+
+    Raises:
+        DatasetError: they cannot be divided into the folds.
+    """
+
+    def deal(dealt: Sequence[Video], are_joined: bool) -> list[Video]:
+        has_groups = grouped or are_joined
+        if settings.folds:
+            return _with_folds(settings, dealt, grouped or any(video.span for video in dealt))
+        if settings.is_multi_label:
+            return with_kept_split_of_sets(settings, dealt, has_groups)
+        return with_kept_split(settings, dealt) or _with_auto_split(settings, dealt, has_groups)
+
+    return with_whole_groups(settings, videos, deal)
+
+
+def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row], RangeColumns | None]:
+    """Read a table, and return its column names, its rows, and the columns of its time ranges."""
+    with open_labels(settings, path) as table:
+        require_columns(settings, table)
+        ranges = select_columns(settings, table)
+        if settings.follow_folders:
+            table.tell_unread_apart()
+        return table.columns, read_rows(table, literal=settings.literal_labels), ranges
+
+
+@contextlib.contextmanager
+def open_labels(settings: FolderDataset, path: Path) -> Iterator[Table]:
+    """Open a table, and rename its columns of videos and labels to "video" and "label".
+
+    Raises:
+        DatasetError: the file, or a column that the user has named, is missing.
+    """
+    if not path.is_file():
+        raise DatasetError(
+            f"there is no table {path}",
+            "write a CSV file with the header 'video,label,split' and one line per video, or leave out "
+            "'table:' if the folders are the classes",
+        )
+    with TrainingReader.of_dataset(settings).open(path, [settings.videos]) as table:
+        need_videos_and_labels(table)
+        name_groups(table)
+        if not (settings.folds or settings.follow_folders):
+            name_flagged_split(table)
+        yield table
+
+
+def has_several_splits(settings: FolderDataset, table: Table) -> bool:
+    """Return whether folds or numbered columns take the place of the column "split"."""
+    return bool(settings.folds) or any(map(split_number, table.columns))
+
+
+def require_columns(settings: FolderDataset, table: Table) -> None:
+    """Raise DatasetError unless a table of clips has videos, labels and, if the settings need it, a split."""
+    if has_several_splits(settings, table):
+        table.need("video", "label")
+    elif settings.auto_split and not table.find("split"):
+        table.need("video", "label")
+        table.notes.append("no column split: a quarter of the groups is tested")
+    elif settings.use_unlabelled and not table.find("split"):
+        table.need("video", "label")
+    else:
+        table.need(
+            "video",
+            "label",
+            "split",
+            hint="it needs video,label,split; or split_1, split_2, ... for several splits; or no split, "
+            "and 'folds: 5' or 'auto_split: true' in the settings of the dataset",
+        )
+
+
+def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
+    """Mark the columns that mean nothing to us as unread, and return those of time ranges, if any."""
+    read = [*COLUMNS, *filter(split_number, table.columns), *_columns_of_views(settings, table.columns)]
+    if settings.columns.observer or settings.columns.reference:
+        read.append(observer_column(table.columns, settings.columns))
+    ranges = range_columns(table, settings.columns)
+    if ranges:
+        table.notes.append(str(ranges))
+        read += [ranges.start, ranges.end]
+    table.read_only([*read, ACCEPTED_AT, ACCEPTED_LABEL, PROJECT])
+    return ranges
+
+
+def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
+    """Derive a table from the folder structure, and return it like :func:`in_table`."""
+    table = table_from_folder(settings.videos, settings=settings)
+    if settings.folds and table.split_by_folders:
+        raise DatasetError(
+            f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",
+            "leave out the folds, or write a table",
+        )
+    log.info("; ".join(filter(None, [table.understood(settings.videos), left_out_in_words(table.left_out)])))
+    columns = ["video", "label", "split"] if table.every_video_alone else list(COLUMNS)
+    emptied = {"split": ""} if settings.folds else {}
+    rows = [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows]
+    return columns, rows, None
+
+
+def columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[str, str]:
+    """Return the name of each split's column, by the name of the split.
+
+    Raises:
+        DatasetError: splits defined in two ways, or columns that are not counted from split_1 on.
+    """
+    numbered = [column for column in columns if split_number(column)]
+    by_split = {split_number(column): column for column in numbered}
+    if not by_split:
+        return {"1": "split"}
+    table = settings.table
+    first = min(by_split.values())
+    if settings.folds:
+        raise DatasetError(
+            f"{table} has the column '{first}', and the dataset has 'folds: {settings.folds}'",
+            "leave out one or the other",
+        )
+    if "split" in columns:
+        raise DatasetError(
+            f"{table} has the columns 'split' and '{first}'", "rename 'split', or delete one of them"
+        )
+    if len(by_split) < len(numbered):
+        raise DatasetError(
+            f"{table} has two columns of one split: {', '.join(columns)}", "delete one of them"
+        )
+    last = max(map(int, by_split))
+    for number in range(1, last + 1):
+        if str(number) not in by_split:
+            raise DatasetError(
+                f"{table} has the column '{by_split[str(last)]}' and no column 'split_{number}'",
+                "number the splits 1, 2, 3, ... without a gap",
+            )
+    if "0" in by_split:
+        raise DatasetError(f"{table} has the column '{by_split['0']}'", "number the splits from 1 on")
+    return {str(number): by_split[str(number)] for number in range(1, last + 1)}
+
+
+def video_of(
+    settings: FolderDataset, row: Mapping[str, str], where: str, column_of: Mapping[str, str]
+) -> Video:
+    """Convert a row of the table to a video, without its time range.
+
+    Args:
+        settings: the data set's section of the configuration.
+        row: the cells by column.
+        where: the row's file and line, for messages.
+        column_of: the column of each split.
+
+    Raises:
+        DatasetError: a cell is invalid.
+    """
+    hint = "give the path of the file, or delete the line"
+    if not row["video"]:
+        raise DatasetError(f"{where}: the column 'video' is empty", hint)
+    if PurePosixPath(row["video"]).name in ("", ".."):
+        raise DatasetError(f"{where}: {row['video']!r} is not a file name", hint)
+    for column in ("label", "group"):
+        check_text(row.get(column, ""), column, where)
+    roles = {}
+    for split, column in column_of.items():
+        if not (cell := row.get(column)):
+            roles[split] = _UNASSIGNED if settings.folds else UNUSED
+        else:
+            roles[split] = role_in_cell(cell, where)
+    if TEST in roles.values() and settings.folds:
+        raise DatasetError(
+            f"{where}: the column 'split' says 'test', and the dataset has 'folds: {settings.folds}', "
+            "which test every video once",
+            "empty or delete the column, or leave out the folds; 'train' keeps a video out of the test of "
+            "every fold, 'none' out of all",
+        )
+    if TEST in roles.values() and not row["label"]:
+        raise DatasetError(
+            f"{where}: the test video {row['video']} has no label",
+            "give it one, or the split 'train': videos without a label are used for pretraining only",
+        )
+    name, path = place_of(settings.videos, row["video"])
+    video_id = recording_id(PurePosixPath(name), path)
+    cells = {column: row[column] for column in _columns_of_views(settings, row)}
+    return Video(video_id, path, row["label"], row.get("group") or video_id, roles, origin=where, cells=cells)
+
+
+def _columns_of_views(settings: FolderDataset, columns: Collection[str]) -> list[str]:
+    """Return the columns of a table of clips that name their second videos, or give a view's offset."""
+    if settings.untrimmed or not settings.observed:
+        return []
+    known = [SECOND_VIDEO_COLUMN, *(f"{view}_offset" for view in settings.observed)]
+    return [column for column in known if column in columns]
+
+
+def _with_auto_split(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """Return the videos with roles chosen by :func:`~cocon.own.folder.folder_table.deal_splits`.
+
+    Where no groups are given and too few recordings show every class, the last ranges of each are tested.
+    """
+    labels = [video.label for video in videos]
+    # Any other split is dealt anew by every run, so another way of dealing would change its results.
+    is_kept = knows_its_files(settings) and not settings.untrimmed and not any(video.span for video in videos)
+    roles = deal_splits([video.group for video in videos], labels, spare_rare=is_kept)
+    if not grouped and on_both_sides(labels, roles) != set(filter(None, labels)):
+        roles = deal_splits([video.id for video in videos], labels)
+    return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]
+
+
+def _with_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """Return the videos with a role in each fold.
+
+    A video with an empty split cell is tested in the fold of its group, and trained on in all others. The
+    other videos of that group are left out of the fold, and so is a class that it would leave nothing of.
+    """
+    assert settings.folds is not None
+    source = settings.table or f"the table of {settings.videos}"
+    if settings.folds == LEAVE_ONE_GROUP_OUT and not grouped:
+        raise DatasetError(
+            f"{source} has no column 'group', and the dataset has 'folds: {LEAVE_ONE_GROUP_OUT}'",
+            "add the column, or give a number of folds: without it every video is a group of its own",
+        )
+    tested = [video for video in videos if video.label and video.splits["1"] == _UNASSIGNED]
+    if not tested:
+        raise DatasetError(
+            f"{source} has no video with a label to divide into folds",
+            "give videos a label and leave their cell in the column 'split' empty, or leave out the folds",
+        )
+    strata = [video.label for video in videos]
+    is_single_label = not (settings.is_multi_label or settings.untrimmed)
+    if settings.is_multi_label:
+        strata = rarest_labels(strata)
+    stratum_of = {video.id: stratum for video, stratum in zip(videos, strata, strict=True)}
+    fold_by_group = folds_of([(video.group, stratum_of[video.id]) for video in tested], settings.folds)
+    untested = _classes_of_one_fold(videos, fold_by_group) if is_single_label else set()
+    testing = {fold_by_group[video.group] for video in tested if video.label not in untested}
+    folds = {fold: str(number) for number, fold in enumerate(sorted(testing, key=int), start=1)}
+
+    def role(video: Video, fold: str) -> str:
+        fixed = video.splits["1"]
+        if fixed not in (_UNASSIGNED, TRAIN):
+            return fixed
+        if fold_by_group.get(video.group) != fold:
+            return TRAIN
+        return TEST if fixed == _UNASSIGNED and video.label and video.label not in untested else UNUSED
+
+    return [replace(video, splits={folds[fold]: role(video, fold) for fold in folds}) for video in videos]
+
+
+def _classes_of_one_fold(videos: Sequence[Video], fold_by_group: Mapping[str, str]) -> set[str]:
+    """Return the classes whose groups are all in one fold, if two others are left to test."""
+    folds_by_class = defaultdict(set)
+    for video in videos:
+        if video.label and video.splits["1"] in (_UNASSIGNED, TRAIN):
+            folds_by_class[video.label].add(fold_by_group.get(video.group))
+    rare = {label for label, folds in folds_by_class.items() if len(folds) == 1}
+    return rare if len(folds_by_class) - len(rare) >= 2 else set()
+
+
+SOURCE = Source("your own videos", list_videos, _ADVICE)

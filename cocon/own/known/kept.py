@@ -1,0 +1,80 @@
+"""Lets known files keep a dealt split, where their new names would give them another."""
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.known.files import path_from
+from cocon.datasets.known.ledger import read_known_files
+from cocon.datasets.known.recognition import SeenFile
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.own.folder.folder_table import deal_label_sets
+from cocon.own.folder.levels import Place
+from cocon.own.folder.new_clips import SplitClip, groups_to_test
+
+
+def with_kept_split(settings: FolderDataset, videos: Sequence[Video]) -> list[Video] | None:
+    """Give the clips of a table without splits the roles of the last run, and test a quarter of new groups.
+
+    Returns:
+        The clips, or None if they have to be split anew: none was tested, a group has got clips of both
+        sides, or a class would have none to train on.
+    """
+    if settings.untrimmed or any(video.span for video in videos):
+        return None
+    roles_by_group = _former_sides(settings, videos)
+    if {TEST} not in roles_by_group.values() or {TRAIN, TEST} in roles_by_group.values():
+        return None
+
+    tested = {group for group, roles in roles_by_group.items() if TEST in roles}
+    clips = [
+        SplitClip(SeenFile(video.id), Place(), video.label, _role(video, tested), video.group)
+        for video in videos
+    ]
+    new = [clip for clip in clips if clip.group not in roles_by_group]
+    settled = [clip for clip in clips if clip.group in roles_by_group]
+    tested |= groups_to_test(new, new, settled, preferred=())
+    learned = {video.label for video in videos if video.group not in tested}
+    tested_classes = {video.label for video in videos if video.group in tested} - {""}
+    if not tested_classes or not tested_classes <= learned:
+        return None
+    return [replace(video, splits={"1": _role(video, tested)}) for video in videos]
+
+
+def with_kept_split_of_sets(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """Give roles to clips that may have several labels, so that a quarter of the groups is tested.
+
+    Known groups keep their side, unless none was tested or one has got clips of both. Where the table is not
+    ``grouped`` and no whole recording can be tested, single ranges are.
+    """
+    sides = _former_sides(settings, videos)
+    if {TEST} not in sides.values() or {TRAIN, TEST} in sides.values():
+        sides = {}
+    tested = {group for group, roles in sides.items() if TEST in roles}
+    cells = [video.label for video in videos]
+    roles = deal_label_sets([video.group for video in videos], cells, tested, sides.keys() - tested)
+    if TEST not in roles and not grouped:
+        roles = deal_label_sets([video.id for video in videos], cells)
+    return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]
+
+
+def _former_sides(settings: FolderDataset, videos: Sequence[Video]) -> dict[str, set[str]]:
+    """Return whether the clips of each known group were on the side of the training, of the test, or both."""
+    known = read_known_files(settings)
+    recognised = known.at(settings.videos, (video.path for video in videos))
+    sides = defaultdict(set)
+    for video in videos if known.last else ():
+        former = recognised.get(video.path)
+        use = known.missing.get(path_from(settings.videos, video.path)) or (former.use if former else None)
+        if use and use.labels and use.role in (TRAIN, TEST):
+            sides[video.group].update({TRAIN, TEST}.intersection(use.roles))  # its ranges may be on both
+        elif use and not use.labels and use.role == UNUSED:  # only its lack of a label kept it from the test
+            sides[video.group].add(TEST)
+    return sides
+
+
+def _role(video: Video, tested_groups: Collection[str]) -> str:
+    if video.group not in tested_groups:
+        return TRAIN
+    return TEST if video.label else UNUSED

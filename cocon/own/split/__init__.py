@@ -1,0 +1,1 @@
+"""Decides which clips belong together, and which of them are tested."""

@@ -1,0 +1,1 @@
+"""Reads the tables of users: their columns, times and regions."""

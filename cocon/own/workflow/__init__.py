@@ -1,0 +1,1 @@
+"""Lets the workflow follow a folder whose files change between runs."""

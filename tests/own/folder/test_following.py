@@ -1,0 +1,394 @@
+"""What a table that follows its folders makes of single changes; test_following_machine.py mixes them."""
+
+import shutil
+from collections import Counter
+from collections.abc import Iterable
+from itertools import product
+from pathlib import Path
+
+import pytest
+
+from cocon.config.schema import FolderDataset
+from cocon.config.schema.observed import ObservedView
+from cocon.datasets.registry import list_videos
+from cocon.errors import DatasetError
+from cocon.own.folder.folder_table import table_from_folder
+from cocon.own.folder.followed_table import TableUpdate, restore_rows, start_following
+from cocon.own.partners.observed import with_own_files
+from tests.datasets.cases import put
+from tests.inference.project import write_video
+
+VIDEOS = Path("videos")
+TABLE = Path("videos.csv")
+SECTION = FolderDataset(
+    kind="folder",
+    recipe="small",
+    shards=1,
+    videos=VIDEOS,
+    table=TABLE,
+    use_unlabelled=True,
+    follow_folders=True,
+)
+TWO_CLASSES = [f"{label}/{label[0]}{n}" for label in ("run", "walk") for n in range(8)]
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def add(*names: str) -> None:
+    for name in names:
+        put(VIDEOS / f"{name}.mp4", f"first written as {name}")
+
+
+def move(source: str, target: str) -> None:
+    (VIDEOS / target).parent.mkdir(parents=True, exist_ok=True)
+    (VIDEOS / source).rename(VIDEOS / target)
+
+
+def first_run(names: Iterable[str] = TWO_CLASSES) -> dict[str, tuple[str, str, str]]:
+    add(*names)
+    table_from_folder(VIDEOS, by_content=True).write(TABLE)
+    start_following(SECTION)
+    return run()
+
+
+def run() -> dict[str, tuple[str, str, str]]:
+    """Update the table, and return the label, the split and the group of each clip."""
+    TableUpdate(SECTION).write()
+    return {video.id: (video.label, video.splits["1"], video.group) for video in list_videos(SECTION)}
+
+
+def edit(old: str, new: str) -> None:
+    assert old in TABLE.read_text()
+    TABLE.write_text(TABLE.read_text().replace(old, new))
+
+
+def test_a_renamed_class_is_renamed_among_several_labels() -> None:
+    first_run()
+    edit("run/r0.mp4,run", "run/r0.mp4,walk|run")
+    edit("walk/w0.mp4,walk", "walk/w0.mp4,walk;run")
+    move("walk", "stroll")
+    several = SECTION.model_copy(update={"multi_label": True})
+    TableUpdate(several).write()
+    labels = Counter(video.label for video in list_videos(several))
+    assert labels == {"run;stroll": 2, "run": 7, "stroll": 7}
+
+
+def test_new_tracks_join_the_recording_that_their_names_give() -> None:
+    settings = SECTION.model_copy(update={"observed": {"tracks": ObservedView(rate=25)}})
+
+    def track(*recordings: int, clips: Iterable[int]) -> None:
+        for label, recording, clip in product(("run", "walk"), recordings, clips):
+            put(VIDEOS / f"{label}/rec{recording}_{clip}.csv", f"a,{label}\n{recording},{clip}\n")
+
+    track(1, 2, 3, clips=[0, 1])
+    with with_own_files(settings):
+        table_from_folder(VIDEOS, by_content=True).write(TABLE)
+    start_following(settings)
+    track(1, 2, 3, 4, clips=[2, 3, 4])
+    TableUpdate(settings).write()
+    rows = [line.split(",") for line in TABLE.read_text().splitlines()[1:]]
+    assert len(rows) == 36
+    assert len({(Path(video).name[:4], split, group) for video, _, split, group in rows}) == 4
+
+
+def test_a_quarter_of_a_new_class_is_tested_and_the_others_stay() -> None:
+    before = first_run()
+    add(*(f"sit/s{n}" for n in range(8)))
+    after = run()
+    assert after.items() > before.items()
+    assert Counter(row[:2] for name, row in after.items() if name not in before) == {
+        ("sit", "train"): 6,
+        ("sit", "test"): 2,
+    }
+
+
+def test_clips_that_come_one_by_one_keep_the_share_of_the_test() -> None:
+    first_run()
+    for number in range(8, 16):
+        add(f"run/r{number}")
+        clips = run()
+    assert Counter(split for label, split, _ in clips.values() if label == "run") == {"train": 12, "test": 4}
+
+
+def test_a_new_clip_has_the_split_of_its_person_and_a_copy_that_of_its_original() -> None:
+    before = first_run(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd")
+    assert before["run/d/1"] == ("run", "test", "d")
+    add("run/d/2", "sit/d/1", "sit/a/1")
+    shutil.copy(VIDEOS / "run/d/1.mp4", VIDEOS / "run/copy.mp4")
+    after = run()
+    assert after["run/d/2"] == after["run/copy"] == ("run", "test", "d")
+    assert (after["sit/d/1"], after["sit/a/1"]) == (("sit", "test", "d"), ("sit", "train", "a"))
+
+
+def test_a_test_clip_that_is_coded_again_joins_its_original() -> None:
+    for number in range(16):
+        write_video(VIDEOS / "ab"[number % 2] / f"x{number}y.mp4", [0, 2] * 6, number)
+    before = first_run([])
+    name = next(name for name, (_, split, _) in before.items() if split == "test")
+    write_video(VIDEOS / name[0] / "again.webm", [0, 2] * 6, int(name[3:-1]))
+    assert run()[f"{name[0]}/again"] == before[name]
+
+
+def test_a_moved_clip_takes_the_group_that_its_folder_names_and_its_side() -> None:
+    before = first_run(
+        f"{label}/{person}/{n}" for label in ("run", "walk") for person in "abcd" for n in "12"
+    )
+    move("run/d/1.mp4", "walk/a/3.mp4")
+    assert "follows the groups, and changes for 1 clip" in TableUpdate(SECTION).notices[0]
+    del before["run/d/1"]
+    assert run() == before | {"walk/a/3": ("walk", "train", "a")}
+    assert not TableUpdate(SECTION).is_needed
+
+
+def test_the_split_follows_the_persons_whom_folders_name_later() -> None:
+    first_run()
+    for name in TWO_CLASSES:
+        label, clip = name.split("/")
+        move(f"{name}.mp4", f"{label}/p{int(clip[1]) % 4}/{clip}.mp4")
+    sides = {(group, role) for _, role, group in run().values()}
+    assert sorted(role for _, role in sides) == ["test", "train", "train", "train"]
+    assert not TableUpdate(SECTION).is_needed
+
+
+@pytest.mark.parametrize("column", ["group", "subject"])
+def test_the_split_follows_the_persons_whom_the_table_names_later(column: str) -> None:
+    before = first_run()
+    lines = [f"{name}.mp4,{label},{role}" for name, (label, role, _) in before.items()]
+    if column == "subject":
+        lines = [f"{line},{name}" for line, name in zip(lines, before, strict=True)]
+    header = "video,label,split," + ("group,subject" if column == "subject" else "group")
+    TABLE.write_text("\n".join([header, *(f"{line},p{n % 4}" for n, line in enumerate(lines))]))
+    sides = {(int(name[-1]) % 4, role) for name, (_, role, _) in run().items()}
+    assert sorted(role for _, role in sides) == ["test", "train", "train", "train"]
+
+
+def test_a_person_who_has_a_group_in_each_class_goes_to_one_side() -> None:
+    add(*(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd"))
+    tested = ("run/d", "walk/a")
+    folders = [f"{label}/{person}" for label in ("run", "walk") for person in "abcd"]
+    lines = [f"{one}/1.mp4,{one[:-2]},{'test' if one in tested else 'train'},{one}" for one in folders]
+    TABLE.write_text("\n".join(["video,label,split,group", *lines]))
+    start_following(SECTION)
+    sides = {(name.split("/")[1], role) for name, (_, role, _) in run().items()}
+    assert sorted(role for _, role in sides) == ["test", "train", "train", "train"]
+
+
+def test_a_group_whose_split_the_user_has_edited_stays_as_it_is() -> None:
+    before = first_run(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd")
+    edit("run/a/1.mp4,run,train", "run/a/1.mp4,run,test")
+    assert run() == before | {"run/a/1": ("run", "test", "a")}
+
+
+def test_a_renamed_person_stays_in_a_group_that_others_are_in() -> None:
+    add(*(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd"))
+    table_from_folder(VIDEOS, by_content=True).write(TABLE)
+    edit(",b\n", ",a\n")  # as if they showed one scene
+    start_following(SECTION)
+    for label in ("run", "walk"):
+        move(f"{label}/a", f"{label}/anna")
+        move(f"{label}/c", f"{label}/carl")
+    after = run()
+    assert [after[f"run/{person}/1"][2] for person in ("anna", "b", "carl")] == ["a", "a", "carl"]
+
+
+def test_folders_that_were_taken_for_splits_become_classes_and_their_persons_whole() -> None:
+    first_run(f"{folder}/{person}/1" for folder in ("train", "test", "walk") for person in "ab")
+    move("train", "strength")
+    move("test", "balance")
+    after = run()
+    assert [after[f"{label}/a/1"][0] for label in ("strength", "balance")] == ["strength", "balance"]
+    assert {row[1:] for row in after.values() if row[1]} == {("train", "a"), ("test", "b")}
+    assert not TableUpdate(SECTION).is_needed
+
+
+def test_an_edit_outlasts_a_move_and_takes_the_new_name_of_its_class() -> None:
+    first_run([*TWO_CLASSES, "sit/s0", "sit/s1"])
+    edit("run/r0.mp4,run", "run/r0.mp4,walk")
+    move("run/r0.mp4", "sit/r0.mp4")
+    assert "sit/r0.mp4 keeps the label 'walk'" in TableUpdate(SECTION).notices[0]
+    assert run()["sit/r0"][0] == "walk"
+    move("walk", "stroll")
+    assert run()["sit/r0"][0] == "stroll"
+
+
+def test_a_class_that_is_renamed_in_the_table_keeps_that_name() -> None:
+    first_run()
+    edit(".mp4,walk,", ".mp4,Walking,")
+    add("walk/new")
+    move("walk/w0.mp4", "run/w0.mp4")
+    move("run/r0.mp4", "walk/r0.mp4")
+    labels = {name: label for name, (label, _, _) in run().items()}
+    assert [labels[name] for name in ("walk/new", "walk/r0", "run/w0")] == ["Walking", "Walking", "run"]
+    move("walk", "stroll")
+    add("stroll/newer")
+    assert {label for label, _, _ in run().values()} == {"Walking", "run"}
+
+
+def test_paths_prove_the_encoding_that_excel_has_saved() -> None:
+    before = first_run(f"{label}/{person}/1" for label in ("grüßen", "walk") for person in ("Jörg", "Zoe"))
+    header, *lines = TABLE.read_text(encoding="utf-8-sig").splitlines()
+    TABLE.write_text("\n".join([f"{header},note", *(f"{line},5 €" for line in lines)]), encoding="cp1252")
+    assert run() == before
+    assert TABLE.read_text(encoding="utf-8-sig").count("5 €") == 4
+
+
+@pytest.mark.parametrize(("note", "encoding"), [("süß", "cp1252"), ("мышь", "cp1251")])
+def test_the_form_and_the_columns_of_a_spreadsheet_stay(note: str, encoding: str) -> None:
+    first_run(["run/a", "run/b", "walk/c", "walk/d"])
+    lines = [
+        "Mice, week 1",
+        "File;Class;split;group;note",
+        "walk\\d.mp4;walk;Test;d;=1+1",
+        "run/b.mp4;run;test;b;",
+    ]
+    lines += [f'run/a.mp4;run;train;a;"{note}; blurred"', "walk/c.mp4;walk;train;c;"]
+    TABLE.write_bytes("\r\n".join(lines).encode(encoding))
+    move("run/a.mp4", "walk/a.mp4")
+    add("run/e")
+    run()
+    assert TABLE.read_text(encoding=encoding).splitlines() == [
+        *lines[:2],
+        "walk/d.mp4;walk;Test;d;=1+1",
+        lines[3],
+        f'walk/a.mp4;walk;train;a;"{note}; blurred"',
+        lines[5],
+        "run/e.mp4;run;train;run/e;",
+    ]
+
+
+def test_a_spreadsheet_that_was_open_during_a_run_saves_the_former_paths() -> None:
+    first_run()
+    former = TABLE.read_text()
+    move("walk", "stroll")
+    before = run()
+    TABLE.write_text(former.replace("walk/w0.mp4,walk", "walk/w0.mp4,run"))
+    assert run() == before | {"stroll/w0": ("run", *before["stroll/w0"][1:])}
+
+
+def test_a_deleted_row_stays_deleted_and_its_test_clip_is_not_trained_on() -> None:
+    before = first_run()
+    names = [next(name for name in before if before[name][1] == split) for split in ("train", "test")]
+    rows = TABLE.read_text().splitlines()
+    TABLE.write_text("\n".join(row for row in rows if row.partition(".")[0] not in names))
+    for _ in range(2):
+        after = run()
+        assert [after[name][:2] for name in names] == [("", "train"), ("", "")]
+    restore_rows(SECTION)
+    assert run() == before
+
+
+def test_the_levels_keep_their_meaning() -> None:
+    before = first_run(f"day1/{name}" for name in TWO_CLASSES)
+    add("day2/run/late")
+    after = run()
+    assert after.items() > before.items()
+    assert after["day2/run/late"][0] == "run"
+
+
+def test_the_last_class_keeps_its_label() -> None:
+    before = first_run()
+    shutil.rmtree(VIDEOS / "run")
+    assert run().items() < before.items()
+
+
+def test_clips_that_are_sorted_into_classes_get_a_test() -> None:
+    first_run(name.partition("/")[2] for name in TWO_CLASSES)
+    for name in TWO_CLASSES:
+        move(f"{name.partition('/')[2]}.mp4", f"{name}.mp4")
+    counts = Counter(row[:2] for row in run().values())
+    assert counts == {("run", "train"): 6, ("run", "test"): 2, ("walk", "train"): 6, ("walk", "test"): 2}
+
+
+def test_a_later_test_folder_makes_no_test_clip_a_training_clip() -> None:
+    before = first_run(f"train/{name}" for name in TWO_CLASSES)
+    add("test/run/t", "test/walk/t")
+    move("train/walk", "train/stroll")
+    move("test/walk", "test/stroll")
+    after = run()
+    assert [after[name.replace("walk", "stroll")][1] for name in before] == [
+        row[1] for row in before.values()
+    ]
+    assert after["test/stroll/t"][:2] == ("stroll", "test")
+
+
+def test_clips_that_are_out_of_reach_stop_the_run() -> None:
+    put(Path("disk/s0.mp4"), "sitting")
+    VIDEOS.mkdir()
+    (VIDEOS / "sit").symlink_to("../disk")
+    before = first_run()
+    Path("disk").rename("unmounted")
+    with pytest.raises(DatasetError, match=r"videos/sit is a link to \.\./disk, which is missing"):
+        run()
+    VIDEOS.rename("elsewhere")
+    VIDEOS.mkdir()
+    with pytest.raises(DatasetError, match="17 of 17 clips are missing"):
+        run()
+    Path("elsewhere").replace(VIDEOS)
+    Path("unmounted").rename("disk")
+    assert run() == before
+
+
+def test_a_clip_that_is_left_out_stays_so_after_a_move_and_without_its_row() -> None:
+    first_run(f"{split}/{name}" for split in ("train", "test") for name in TWO_CLASSES)
+    edit("train/run/r0.mp4,run,train", "train/run/r0.mp4,run,none")
+    move("train/run/r0.mp4", "incoming/run/r0.mp4")
+    run()
+    move("incoming/run/r0.mp4", "train/run/r0.mp4")
+    assert run()["train/run/r0"][1] == ""
+    edit("train/run/r0.mp4,run,none,train/run/r0\n", "")
+    assert run()["train/run/r0"][1] == ""
+
+
+def test_a_copy_of_a_clip_that_is_left_out_is_left_out() -> None:
+    first_run()
+    edit("run/r0.mp4,run,train", "run/r0.mp4,run,none")
+    shutil.copy(VIDEOS / "run/r0.mp4", VIDEOS / "run/copy.mp4")
+    assert run()["run/copy"][1] == ""
+
+
+def test_a_new_clip_of_a_person_who_is_left_out_is_left_out() -> None:
+    persons = ("anna", "bob", "cem", "dora")
+    before = first_run(
+        f"{label}/{person}/{n}" for label in ("run", "walk") for person in persons for n in "12"
+    )
+    for name in (name for name in before if "/bob/" in name):
+        label, split, _ = before[name]
+        edit(f"{name}.mp4,{label},{split}", f"{name}.mp4,{label},none")
+    add("run/bob/3")
+    shutil.copy(VIDEOS / "walk/bob/1.mp4", VIDEOS / "walk/bob/copy.mp4")
+    assert [row[1] for name, row in run().items() if "/bob/" in name] == [""] * 6
+
+
+def test_empty_files_are_no_copies_of_an_empty_test_file() -> None:
+    before = first_run()
+    tested = next(name for name in before if before[name][1] == "test")
+    (VIDEOS / f"{tested}.mp4").write_bytes(b"")
+    for number in range(4):
+        (VIDEOS / f"run/empty{number}.mp4").touch()
+    assert Counter(row[1] for name, row in run().items() if "empty" in name) == {"train": 3, "test": 1}
+
+
+def test_a_new_group_takes_at_most_half_of_a_rare_class_into_the_test() -> None:
+    first_run([*(f"run/{person}/{n}" for person in "abcd" for n in "12"), "sit/a/1", "sit/b/1", "sit/d/1"])
+    add(*(f"run/{person}/{n}" for person in "efgh" for n in "12"), "sit/h/1", "sit/h/2")
+    after = run()
+    assert (after["sit/d/1"][1], after["sit/h/1"][1], after["run/g/1"][1]) == ("test", "train", "test")
+
+
+def test_a_name_from_the_table_outlasts_a_wrong_layout_and_no_class_stays_a_group() -> None:
+    first_run()
+    edit(".mp4,walk,", ".mp4,Walking,")
+    before = run()
+    for label in ("run", "walk"):
+        move(label, f"day1/{label}")
+        add(f"day2/{label}/late")
+    run()
+    for label in ("run", "walk"):
+        move(f"day1/{label}", label)
+        move(f"day2/{label}/late.mp4", f"{label}/late.mp4")
+    after = run()
+    assert after.items() > before.items()
+    assert after["walk/late"][::2] == ("Walking", "walk/late")

@@ -1,0 +1,312 @@
+"""Clips that belong together stay on one side of every split that CoCon chooses."""
+
+import os
+import shutil
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
+from itertools import product
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.findings import check_videos
+from cocon.datasets.known.ledger import Ledger, write_ledger
+from cocon.datasets.listing import Listing
+from cocon.datasets.manifest import Video
+from cocon.datasets.registry import list_videos, listing_of
+from cocon.own.folder.folder_table import table_from_folder
+from cocon.own.folder.followed_table import TableUpdate, start_following
+from cocon.own.known.comparison import Comparison
+from cocon.own.known.set_aside import read_set_aside
+from cocon.own.labels.for_training import TrainingReader
+from cocon.own.setup.new_table import generate_table, table_of_given
+from cocon.own.split.grouping import connected, families
+from cocon.own.tables.video_table import read_videos
+
+CLASSES = ("run", "sit", "walk")
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def write(path: Path, content: str) -> Path:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(content)
+    return path
+
+
+def as_videos(*paths: Path) -> list[Video]:
+    return [Video(path.stem, path, "", "", {}) for path in paths]
+
+
+def test_shared_keys_connect_transitively() -> None:
+    assert connected(["a", "b", "c", "cb", "", "d", "da"]) == [0, 1, 1, 1, 4, 0, 0]
+
+
+def test_a_family_has_copies_and_links_but_no_empty_files_or_other_regions(tmp_path: Path) -> None:
+    contents = {"a": "one.....", "b": "two.....", "c": "one.....", "d": "", "e": ""}
+    paths = [write(tmp_path / f"{name}.mp4", content) for name, content in contents.items()]
+    (tmp_path / "link.mp4").symlink_to(paths[1])
+    others = ["link.mp4", "a.mp4#xywh=0,0,8,8", "a.mp4#xywh=8,0,8,8", "c.mp4#xywh=8,0,8,8"]
+    videos = as_videos(*paths, *(tmp_path / name for name in others))
+    assert families(None, videos) == [0, 1, 0, 3, 4, 1, 6, 7, 7]
+
+
+def test_a_family_has_the_clips_that_share_a_file_of_a_sensor(tmp_path: Path) -> None:
+    videos = as_videos(*(write(tmp_path / f"videos/{name}.mp4", name) for name in "abcde"))
+    for name, rows in zip("abcde", ["0,1\n1,2\n", "0,1\n1,3\n", "0,1\n1,2\n", "", ""], strict=True):
+        write(tmp_path / f"imu/{name}.csv", f"time,x\n{rows}")
+    keys = {"videos": tmp_path / "videos", "observed": {"imu": {"files": tmp_path / "imu"}}}
+    settings = FolderDataset.model_validate({"kind": "folder", "recipe": "small", "shards": 1} | keys)
+    assert families(settings, videos) == [0, 1, 0, 3, 4]
+
+
+def dataset(**keys: Any) -> FolderDataset:
+    usual = {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos"}
+    return FolderDataset.model_validate(usual | keys)
+
+
+def listed(table: str, **keys: Any) -> dict[str, Video]:
+    """Write a table and a distinct file for each row that lacks one, and return the clips by id."""
+    for line in table.splitlines()[1:]:
+        path = Path("videos", line.split(",")[0])
+        if not path.exists():
+            write(path, str(path))
+    settings = dataset(table=write(Path("labels.csv"), table), **{"auto_split": "folds" not in keys} | keys)
+    return {video.id: video for video in list_videos(settings)}
+
+
+def roles(videos: Mapping[str, Video]) -> dict[str, str]:
+    return {name: "/".join(video.splits.values()) for name, video in videos.items()}
+
+
+def rows(count: int, more: Callable[[int], str] = lambda number: "") -> str:
+    return "".join(f"{number:02}.mp4,{CLASSES[number % 2]}{more(number)}\n" for number in range(count))
+
+
+def test_a_copy_of_a_training_clip_is_not_tested_and_a_harmless_one_changes_nothing() -> None:
+    plain = roles(listed("video,label\n" + rows(16)))
+    shutil.copy("videos/00.mp4", "videos/02.mp4")
+    assert roles(listed("video,label\n" + rows(16))) == plain
+    shutil.copy("videos/00.mp4", "videos/14.mp4")
+    with_copy = roles(listed("video,label\n" + rows(16)))
+    assert plain["14"] == "test"
+    assert with_copy["14"] == with_copy["00"] == "train"
+    assert Counter(with_copy.values())["test"] == 4
+
+
+@pytest.mark.parametrize("title", ["subject", "Participant ID", "animal_id"])
+def test_a_column_of_persons_is_the_group(title: str) -> None:
+    videos = listed(f"video,label,{title}\n" + rows(16, lambda number: f",s{number // 2 % 4}"))
+    assert {(video.group, video.splits["1"]) for video in videos.values()} == {
+        *((f"s{number}", "train") for number in range(3)),
+        ("s3", "test"),
+    }
+    assert {video.group for video in read_videos(Path("labels.csv"), labels=TrainingReader())} == {
+        f"s{number}" for number in range(4)
+    }
+
+
+def table_of_paths(pattern: str) -> str:
+    """Return a table without groups, in which four persons do each of two classes twice."""
+    clips = product(("run", "sit"), range(4), range(2))
+    lines = [f"{pattern.format(label, person, take)}.mp4,{label}" for label, person, take in clips]
+    return "\n".join(["video,label", *lines])
+
+
+@pytest.mark.parametrize(
+    ("pattern", "prefix"), [("{0}/p{1}/{2}", "p"), ("all/{0}_/p{1}/{2}", "p"), ("{2}_{0}_g{1}", "g")]
+)
+def test_the_paths_name_the_groups_of_a_table_that_has_none(pattern: str, prefix: str) -> None:
+    videos = listed(table_of_paths(pattern)).values()
+    assert {(video.group, video.splits["1"]) for video in videos} == {
+        *((f"{prefix}{number}", "train") for number in range(3)),
+        (f"{prefix}3", "test"),
+    }
+
+
+def test_a_folder_is_no_group_unless_it_lies_in_that_of_a_class() -> None:
+    videos = listed(table_of_paths("year{2}/month{1}/{0}"))
+    assert all(video.group == name for name, video in videos.items())
+
+
+def test_a_kept_split_that_divides_the_folder_of_a_person_is_chosen_again() -> None:
+    table = table_of_paths("{0}/p{1}/{2}")
+    known = {"known_files": Path("results/known_files.json")}
+    listed(table)
+    by_take = [f"{line},{'test' if '/1.' in line else 'train'}" for line in table.splitlines()[1:]]
+    run(dataset(table=write(Path("labels.csv"), "\n".join(["video,label,split", *by_take])), **known))
+    tested = {video.group for video in listed(table, **known).values() if video.splits["1"] == "test"}
+    assert tested == {"p3"}
+
+
+def test_a_single_person_is_no_group_and_the_column_group_comes_first() -> None:
+    assert listed("video,label,subject\n" + rows(8, lambda number: ",me"))["00"].group == "00"
+    assert listed("video,label,subject,group\n" + rows(8, lambda n: f",s{n},g{n // 2}"))["00"].group == "g0"
+
+
+@pytest.mark.parametrize(
+    ("titles", "cells"),
+    [
+        ("is_train", ["0", "1", ""]),
+        ("Train", ["no", "yes", ""]),
+        ("is_test", ["True", "False", ""]),
+        ("is_train,is_test", ["0,1", "1,0", "0,0"]),
+    ],
+)
+def test_a_column_of_yes_and_no_is_the_split(titles: str, cells: list[str]) -> None:
+    table = f"video,label,{titles}\n" + rows(6, lambda number: f",{cells[number // 2]}")
+    expected = ["test", "test", "train", "train"]
+    assert list(roles(listed(table)).values()) == [*expected, "", ""]
+    of_fit = read_videos(Path("labels.csv"), labels=TrainingReader())
+    assert [video.splits["1"] for video in of_fit] == expected
+
+
+def test_a_class_whose_clips_are_copies_of_one_file_goes_untested_and_is_named() -> None:
+    for number in range(4):
+        write(Path(f"videos/sit/{number}.mp4"), "the same")
+        for label in ("run", "walk"):
+            write(Path(f"videos/{label}/{number}.mp4"), f"{label} {number}")
+    table = table_from_folder(Path("videos"), by_content=True)
+    assert {row.split for row in table.rows if row.label == "sit"} == {"train"}
+    assert "since no video can be held out: sit" in table.describe(Path("videos.csv"))
+
+
+def test_folds_leave_the_class_of_a_single_group_untested(caplog: pytest.LogCaptureFixture) -> None:
+    table = (
+        "video,label,group\n" + rows(6, lambda number: f",s{number // 2}") + "a.mp4,fall,s1\nb.mp4,odd,s9\n"
+    )
+    videos = listed(table, folds="leave_one_group_out")
+    assert [roles(videos)[name] for name in ("02", "a", "b")] == [
+        "train/test/train",
+        "train//train",
+        "train/train/train",
+    ]
+    settings = dataset(table="labels.csv", folds="leave_one_group_out")
+    check_videos("mine", settings, list(videos.values()), 0)
+    assert "trained on but not tested, for lack of test videos: fall, odd" in caplog.text.replace(" and", ",")
+
+
+@dataclass
+class Planted:
+    """A random folder of clips, and the pairs of them that belong together."""
+
+    labels: dict[str, str] = field(default_factory=dict)
+    persons: dict[str, str] = field(default_factory=dict)
+    pairs: list[tuple[str, str]] = field(default_factory=list)
+
+    def grow(self, random: Random, count: int, *, has_persons: bool) -> None:
+        """Add clips with a sensor's file each. Some are copies or links, or have the sensor of another."""
+        for _ in range(count):
+            label = CLASSES[len(self.labels) % len(CLASSES)]
+            person = f"p{random.randrange(12)}" if has_persons else ""
+            name = str(Path(label, person, f"{random.getrandbits(32):x}z"))
+            video = write(Path(f"videos/{name}.mp4"), name)
+            sensor = write(Path(f"imu/{name}.csv"), f"time,x\n0,{len(self.labels)}\n1,0\n")
+            self.pairs += [(name, other) for other in self.labels if person and self.persons[other] == person]
+            if self.labels and random.random() < 0.15:
+                other = random.choice(list(self.labels))
+                path, source = random.choice([(video, f"videos/{other}.mp4"), (sensor, f"imu/{other}.csv")])
+                path.unlink()
+                random.choice([shutil.copy, os.link, os.symlink])(os.path.abspath(source), path)
+                self.pairs.append((name, other))
+            self.labels[name] = label
+            self.persons[name] = person
+
+    def check(self, videos: Iterable[Video]) -> None:
+        """Assert that something is tested, and that no chain of pairs leads from there to the training."""
+        splits = {video.id: video.splits for video in videos}
+        assert splits.keys() == self.labels.keys()
+        for split in next(iter(splits.values())):
+            reached = {name for name in splits if splits[name][split] == "test"}
+            assert reached
+            while further := {name for pair in self.pairs if reached & set(pair) for name in pair} - reached:
+                reached |= further
+            assert "train" not in {splits[name][split] for name in reached}
+
+
+@pytest.mark.parametrize("kind", ["followed", "folders", "table", "folds", "several labels", "fit"])
+@pytest.mark.parametrize("seed", range(6))
+def test_no_split_that_is_chosen_divides_what_belongs_together(kind: str, seed: int) -> None:
+    random = Random(f"{kind} {seed}")
+    planted = Planted()
+    table = Path("table.csv")
+    of_table = {"table": table, "use_unlabelled": True, "known_files": Path("results/known_files.json")}
+    keys = {
+        "followed": of_table | {"follow_folders": True},
+        "folders": {},
+        "table": of_table | {"auto_split": True},
+        "folds": {"table": table, "folds": 2},
+        "several labels": of_table | {"auto_split": True, "multi_label": True},
+        "fit": {"table": table, "videos": Path("videos").absolute()},
+    }
+    settings = dataset(observed={"imu": {"files": "imu"}}, **keys[kind])
+    for count in (18, 9):
+        planted.grow(random, count, has_persons=seed % 2 == 1)
+        persons = planted.persons if seed == 1 else dict.fromkeys(planted.persons, "")  # else only in folders
+        if kind == "fit":
+            given = [
+                Video(name, Path(f"videos/{name}.mp4"), label, persons[name], {})
+                for name, label in planted.labels.items()
+            ]
+            table_of_given(settings, given).write(table)
+        elif kind == "followed" and table.exists():
+            TableUpdate(settings).write()
+        elif kind == "followed":
+            generate_table(settings, with_classes=True).write(table)
+            start_following(settings)
+        elif kind != "folders":
+            lines = [f"{name}.mp4,{label},{persons[name]}" for name, label in planted.labels.items()]
+            write(table, "\n".join(["video,label,participant", *lines]))
+        videos = run(settings).videos
+        planted.check(videos)
+        assert list_videos(settings) == videos, "the jobs of a run list what it has planned"
+
+
+def run(settings: FolderDataset) -> Listing:
+    """List a data set, and note its files as a run does."""
+    listing = listing_of(settings)
+    if settings.known_files:
+        write_ledger(settings.known_files, Ledger(files=Comparison.of(settings, listing).today))
+    return listing
+
+
+def round_with(lines: Iterable[str]) -> Listing:
+    table = write(Path("labels.csv"), "\n".join(["video,label,split", *lines]))
+    return run(dataset(table=table, use_unlabelled=True, known_files=Path("results/known_files.json")))
+
+
+def pretrained(listing: Listing) -> set[str]:
+    videos = listing.rows_for_pretraining(dataset(), listing.videos)
+    return {video.id for video in videos if video.splits["1"] == "train"}
+
+
+def test_rounds_of_labelling_find_a_quarter_that_was_never_pretrained_on() -> None:
+    for number in range(16):
+        write(Path(f"videos/{number}.mp4"), str(number))
+    first = round_with(["0.mp4,,train"])
+    tested, moved, copied, learned = sorted(first.set_aside)
+    assert pretrained(first) == set(map(str, range(16))) - first.set_aside
+    assert {video.splits["1"] for video in first.videos} == {"train"}, "they are suggested and searched"
+
+    lines = [f"{min(pretrained(first))}.mp4,run,train", f"{tested}.mp4,run,test"]
+    assert pretrained(round_with(lines)) == pretrained(first)
+    os.rename(f"videos/{moved}.mp4", "videos/moved.mp4")
+    shutil.copy(f"videos/{copied}.mp4", "videos/copy.mp4")
+    assert pretrained(round_with(lines)) == pretrained(first)
+    assert pretrained(round_with([*lines, f"{learned}.mp4,sit,train"])) == pretrained(first) | {learned}
+    assert read_set_aside(Path("results")) == {tested, "moved", copied, "copy"}
+
+
+def test_a_finished_project_sets_groups_aside_only_once_it_has_to_pretrain_again() -> None:
+    for number in range(16):
+        write(Path(f"videos/{number}.mp4"), str(number))
+    assert not round_with(f"{number}.mp4,run,train" for number in range(16)).set_aside
+    assert not round_with(["0.mp4,run,train"]).set_aside
+    assert len(round_with(["0.mp4,,train", "1.mp4,run,test"]).set_aside) == 4
