@@ -42,7 +42,7 @@ ALLOWED_BY_EXTRACTORS = {
 }
 
 
-#: The layers of the three parts, the lowest first. An import leads to the same package or to a lower layer.
+#: The layers of the four parts, the lowest first. An import leads to the same package or to a lower layer.
 PIPELINE = (
     "errors",
     "registry system",
@@ -60,7 +60,7 @@ PIPELINE = (
     "classifiers",
     "evaluation",
     "export report workflow",
-    "workflow.records workflow.setup",
+    "workflow.records",
     "workflow.disk workflow.project",
     "workflow.stages",
     "workflow.checks",
@@ -69,9 +69,10 @@ PIPELINE = (
     "cli wiring",
     "__main__",
 )
+OWN_DATA = ("own",)
 TIMELINES = ("timelines",)
 USING_A_MODEL = ("inference", "labelling", "api", "cocon")
-LAYERS = (*PIPELINE, *TIMELINES, *USING_A_MODEL)
+LAYERS = (*PIPELINE, *OWN_DATA, *TIMELINES, *USING_A_MODEL)
 #: This package is in no layer: each of its modules stands beside the code that opens its format.
 MIGRATIONS = "migrations"
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
@@ -138,9 +139,10 @@ def test_the_pipeline_names_the_other_parts_only_as_plugins(repository: Path) ->
     files = [repository / "Snakefile", *(repository / "workflow").rglob("*.smk")]
     for package in " ".join(PIPELINE).split():
         files += repository.glob(f"cocon/{package}/**/*.py")
-    other_part = re.compile(r'(?:from |import |")cocon\.(?:timelines|inference|labelling|api)\b')
+    other_part = re.compile(r'(?:from |import |")cocon\.(?:own|timelines|inference|labelling|api)\b')
     naming = {str(file.relative_to(repository)) for file in files if other_part.search(file.read_text())}
     assert naming == {
+        "cocon/datasets/registry.py",  # config.yaml names the kind `folder`
         "cocon/registry/plugins.py",
         "cocon/registry/protocols.py",  # config.yaml names the protocol `segmentation`
     }

@@ -43,7 +43,7 @@ from cocon.datasets.known.original_times import results_around, use_original_sta
 from cocon.datasets.manifest import Video, glance, write_manifest
 from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
-from cocon.datasets.shard_lists import read_shard_list, second_videos_to_extract
+from cocon.datasets.shard_lists import read_shard_list
 from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
 from cocon.files import output_file
@@ -110,7 +110,7 @@ def run(args: argparse.Namespace) -> None:
     if args.second_video:
         if args.second_video not in listing.second_videos:
             raise DatasetError(f"the settings have no videos under observed.{args.second_video}")
-        videos = second_videos_to_extract(settings, listing, args.second_video, videos)
+        videos = listing.second_videos_to_extract(settings, args.second_video, videos)
     if args.expect and not _are_as_planned(videos, settings, args):
         raise DatasetError(
             f"the list of videos or one of their files changed after the run was planned ({what})",

@@ -7,6 +7,9 @@ from collections.abc import Sequence
 
 from cocon.config.under_snakemake import is_snakemake_command
 
+#: The variable that tells ``cocon run`` to stop if the program that has started it is killed.
+CALLED_BY_FIT = "COCON_CALLED_BY_FIT"
+
 #: The options that say where and with which settings jobs run: the names of each, and argparse's ``nargs``.
 _KEPT: dict[tuple[str, ...], str] = {
     ("--snakefile", "-s"): "?",

@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 
 from cocon.datasets import registry
-from cocon.datasets.copies import find_copies, signature
+from cocon.datasets.copies import find_copies, signature, small_frames
 from cocon.datasets.findings import about_observed_views, find, named
 from cocon.datasets.label_counts import videos_by_label
 from cocon.datasets.manifest import (
@@ -41,7 +41,6 @@ from cocon.files import (
     sha256_of,
 )
 from cocon.machine.workers import in_processes
-from cocon.own.split.recordings import small_frames
 from cocon.shards.format import FileState
 from cocon.text.progress import READING, progress_of
 from cocon.text.terminal import printable, say

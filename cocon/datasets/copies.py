@@ -5,14 +5,17 @@ clips of a fixed camera, the motion alone in all performances of one gesture. A 
 selects a few candidates, which are then compared frame by frame. Cropped or padded copies are not found.
 """
 
+import contextlib
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import islice
+from pathlib import Path
 
 import numpy as np
 
 from cocon.text.progress import COMPARING, progress_of
+from cocon.video import Span, VideoError, open_video
 
 FRAMES = 100
 """A signature holds at most this many frames, from the beginning of a video."""
@@ -21,6 +24,11 @@ SKETCH_FRAMES = 8
 COPY_SIMILARITY = 0.85
 """The motion and the texture of a copy correlate at least so much with those of its original."""
 
+FPS = 10
+BEGINNING = 30
+"""Files are compared by so many frames from their beginning, at :data:`FPS` frames/s."""
+
+_SMALL = (64, 48)  # px
 _SIDE = 32  # px
 _CANDIDATES = 5
 _CANDIDATE_SIMILARITY = 0.6
@@ -29,6 +37,19 @@ _QUERIES_AT_ONCE = 128
 _MANY = 500  # from so many queries on, the search takes seconds, and shows its progress
 _NOISE = 2.0  # grey levels: fainter texture does not survive compression
 _STILL = 0.01  # squared grey levels: without any motion, the pictures decide
+
+
+def small_frames(path: Path, span: Span | None = None, count: int = BEGINNING) -> list[np.ndarray]:
+    """Return the first ``count`` frames of a video or range at 10 frames/s, as RGB ``uint8`` (48, 64, 3).
+
+    The list is empty if the video cannot be decoded.
+    """
+    import cv2
+
+    with contextlib.suppress(VideoError), open_video(path, span) as video:
+        instants = islice(video.instants(FPS), count)
+        return [cv2.resize(instant.frame, _SMALL, interpolation=cv2.INTER_AREA) for instant in instants]
+    return []
 
 
 def signature(frames: Iterable[np.ndarray]) -> np.ndarray:

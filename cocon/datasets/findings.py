@@ -16,8 +16,9 @@ from typing import Any, TypeVar
 
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.label_sets import every_label
+from cocon.datasets.likely_files import with_likely_file
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
+from cocon.datasets.manifest import LAYOUTS, MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
 from cocon.datasets.public.other_names import hint_on_other_names
 from cocon.datasets.published import archive_folder
 from cocon.datasets.ranges import check_ends, overlapping
@@ -28,9 +29,6 @@ from cocon.datasets.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import stands_in
 from cocon.files.videos import left_out_in_words, videos_below
-from cocon.own.tables.layout import LAYOUTS
-from cocon.own.tables.likely_files import with_likely_file
-from cocon.own.tables.table_survey import notes_on_table
 from cocon.registry.forms import CLIPS
 from cocon.shards.format import FileState
 from cocon.shards.ranges import chunk_of
@@ -300,8 +298,8 @@ def _spelling_faults(given: Sequence[str]) -> Iterator[Finding]:
 
 def _table_notes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Report unread columns of a user's table, and labels that may stand for no class or for several."""
-    if settings.kind == "folder":
-        yield from (Finding(sentence, serious=False) for sentence in notes_on_table(settings, videos))
+    for sentence in source(settings.kind).notes(settings, videos):
+        yield Finding(sentence, serious=False)
 
 
 def _pretraining_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:

@@ -15,8 +15,8 @@ from cocon.datasets.unlabelled import has_report
 from cocon.errors import ConfigError
 
 if TYPE_CHECKING:
+    from cocon.datasets.observed_files import ObservedFiles
     from cocon.datasets.partner_names import Naming
-    from cocon.own.partners.observed import ObservedFiles
 
 
 @dataclass(frozen=True)
@@ -74,6 +74,10 @@ class Listing:
         """Return those videos that have a second one of this name, with its file in the place of theirs."""
         files = self.second_videos[name]
         return [replace(video, location=files[video.path]) for video in self.filmed_by(name, videos)]
+
+    def second_videos_to_extract(self, settings: Dataset, name: str, videos: list[Video]) -> list[Video]:
+        """Return what is extracted of the second camera of this name."""
+        return self.second_videos_of(name, videos)
 
     def filmed_by(self, name: str, videos: Iterable[Video]) -> list[Video]:
         """Return those videos that have a second one of this name."""

@@ -31,6 +31,8 @@ TRAIN = "train"
 TEST = "test"
 VALIDATION = "validation"
 UNUSED = ""
+#: The names of the table in a folder that joins its files into recordings, or cuts them into regions.
+LAYOUTS = ("layout.csv", "layout.xlsx")
 #: The words for each role in users' tables and folder names.
 _ROLE_SYNONYMS = {
     TRAIN: ("train", "training", "trn", "trainval"),

@@ -8,9 +8,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from cocon.datasets.manifest import Video
+from cocon.datasets.pairing import pair_files
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
-from cocon.own.partners.pairing import pair_files
 from cocon.text.messages import report
 from cocon.text.terminal import printable
 from cocon.text.words import listed

@@ -1,7 +1,7 @@
 """The description of a kind of data set: its :class:`Source`, official counts and archives."""
 
 import re
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path, PurePath
 from typing import Any
@@ -120,6 +120,7 @@ class Source:
         advice: the hint for missing videos, a format string with the fields name, videos and archives.
         official: the authors' counts.
         download: how to download it, or None if it cannot be downloaded.
+        notes: takes that section and the videos, and returns sentences on how the lists were read.
     """
 
     title: str
@@ -127,6 +128,7 @@ class Source:
     advice: str = ""
     official: Official = field(default_factory=Official)
     download: Download | None = None
+    notes: Callable[[Any, Sequence[Video]], Iterable[str]] = lambda settings, videos: ()
 
 
 def archive_folder(settings: Any) -> Path:

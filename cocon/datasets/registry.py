@@ -5,7 +5,6 @@ A new kind is a module with its ``SOURCE``, a line here, and a class in the sche
 
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import replace
 from operator import attrgetter
 from pkgutil import resolve_name
 from typing import Any
@@ -17,9 +16,8 @@ from cocon.datasets.manifest import VALIDATION, Video, no_collection
 from cocon.datasets.public.chosen_classes import check_names, videos_of_classes
 from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
-from cocon.errors import DatasetError
+from cocon.errors import ConfigError, DatasetError
 from cocon.files.absent_videos import use_stand_ins
-from cocon.own.split.seen import Relatives, keep_out_of_training
 from cocon.registry.forms import CLIPS, code_or, form_named
 from cocon.text.words import counted
 
@@ -29,8 +27,10 @@ SOURCES: dict[str, Source | str] = {
     "ucf101": "cocon.datasets.public.ucf101",
     "hmdb51": "cocon.datasets.public.hmdb51",
     "kinetics400": "cocon.datasets.public.kinetics400",
-    "folder": "cocon.own.folder.listing",
+    "folder": "cocon.own.folder.source",
 }
+#: The kinds whose authors have published lists and counts.
+PUBLIC = ("ucf101", "hmdb51", "kinetics400")
 
 #: Up to this many shards may outnumber the videos, so that a large data set can be tried on a short list.
 FEW_SHARDS = 100
@@ -39,9 +39,16 @@ _ID = attrgetter("id")
 
 def source(kind: str) -> Source:
     """Return the description of a kind of data set. Its module is imported on first use."""
+    if kind == "folder":
+        _require_own_data()
     entry = SOURCES[kind]
     description: Source = resolve_name(f"{entry}:SOURCE") if isinstance(entry, str) else entry
     return description
+
+
+def _require_own_data() -> None:
+    if not form_named(CLIPS).listing:
+        raise ConfigError("this copy of CoCon lacks the code for your own data", "install the whole package")
 
 
 def is_part(settings: Any) -> bool:
@@ -63,18 +70,7 @@ def listing_of(settings: Any) -> Listing:
     with reading_of(settings).applied():
         if known_files := getattr(settings, "known_files", None):
             use_stand_ins(stand_ins_of(settings, known_files.parent))
-        try:
-            listing = make_listing(settings)
-        except DatasetError as error:
-            from cocon.own.known.refusals import name_moved_files  # it loads all readers
-
-            name_moved_files(error, settings)
-            raise
-        if known_files and settings.form == CLIPS:
-            from cocon.own.known.set_aside import set_aside_of  # it loads all readers
-
-            listing = replace(listing, set_aside=set_aside_of(settings, listing.videos))
-    return listing
+        return make_listing(settings)
 
 
 def list_videos(settings: Any) -> list[Video]:
@@ -92,18 +88,13 @@ def list_clips(settings: Any) -> Listing:
             far more shards than videos, or no validation videos to evaluate on, with what to do about it.
     """
     if settings.observed:
-        from cocon.own.partners.paired import list_with_observed_views  # it loads all readers
-
-        listing = list_with_observed_views(settings, _checked_clips)
-    else:
-        videos = _checked_clips(settings)
-        listing = Listing(videos, videos, videos)
-    if settings.kind == "folder":
-        keep_out_of_training(Relatives(settings, listing.videos), listing.videos)
-    return listing
+        _require_own_data()
+    videos = checked_clips(settings)
+    return Listing(videos, videos, videos)
 
 
-def _checked_clips(settings: Any) -> list[Video]:
+def checked_clips(settings: Any) -> list[Video]:
+    """Return the videos of :func:`list_clips`."""
     with no_collection():
         videos = source(settings.kind).list_videos(settings)
     if videos and settings.chosen_classes:

@@ -11,7 +11,6 @@ from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.config.schema.datasets import KNOWN_FILES
-from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.known.ledger import Ledger, read_notes, write_ledger
 from cocon.datasets.known.notes import VideoNote, VideoNotes
 from cocon.datasets.known.original_times import OF_SHARDS, folder_of_shard
@@ -19,21 +18,6 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.datasets.precomputed import with_precomputed
 from cocon.files.absent_videos import is_absent
-from cocon.registry.forms import CLIPS
-
-
-def second_videos_to_extract(
-    settings: Dataset, listing: Listing, camera: str, videos: list[Video]
-) -> list[Video]:
-    """Return what is extracted of a second camera. For clips, that takes opening the files of both."""
-    from cocon.own.partners.cameras import second_clip  # it loads the decoder
-
-    if settings.form != CLIPS:
-        return listing.second_videos_of(camera, videos)
-    files = listing.second_videos[camera]
-    rate = settings.observed[camera].rate
-    with reading_of(settings).applied():
-        return [second_clip(video, files[video.path], rate) for video in listing.filmed_by(camera, videos)]
 
 
 def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards: Iterable[int]) -> None:
@@ -60,9 +44,7 @@ def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards
         folder = folder_of_shard(results, shard)
         write_manifest(_table(folder, ""), videos)
         for camera in listing.second_videos:
-            write_manifest(
-                _table(folder, camera), second_videos_to_extract(settings, listing, camera, videos)
-            )
+            write_manifest(_table(folder, camera), listing.second_videos_to_extract(settings, camera, videos))
         notes = {key: note for video in videos for key, note in notes_by_id[video.id].items()}
         write_ledger(folder / KNOWN_FILES, Ledger(VideoNotes(videos=notes)))
 

@@ -17,12 +17,11 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, read_manifest
+from cocon.datasets.observed_files import ObservedFiles
 from cocon.datasets.precomputed import sampled_placements, with_precomputed
 from cocon.errors import CoConError, DatasetError, ShardError
 from cocon.migrations.correction import Correction, StoredResult
 from cocon.migrations.readers_listing import project_of
-from cocon.own.partners.cameras import offset_by_names, second_clip
-from cocon.own.partners.observed import ObservedFiles
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
@@ -152,6 +151,8 @@ def _has_other_partner(result: StoredResult, camera: str, video: Video, row: Vid
 
 def _is_placed_by_time(result: StoredResult, camera: str, video: Video, file: Path) -> bool:
     """Return whether a second video is placed in a way that 0.12.0 lacked."""
+    from cocon.own.partners.cameras import offset_by_names, second_clip  # only its data sets have cameras
+
     footage = Footage.of(file)
     with reading_of(result.section).applied():
         if result.section.form != CLIPS:  # the offsets that users gave have always counted

@@ -9,12 +9,12 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import NamedTuple
 
+from cocon.config.usual_recipes import OF_MANY_CLIPS, RECIPE
 from cocon.datasets.findings import named
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.files.folders import nearest_existing
-from cocon.own.setup.recipe_choice import OF_MANY_CLIPS, RECIPE
 from cocon.planning import typical
 from cocon.planning.amount import roles_of
 from cocon.planning.costs import Measured

@@ -35,9 +35,7 @@ class Command(NamedTuple):
 
 
 COMMANDS = {
-    "run": Command(
-        "cocon.commands.run", DAILY_USE, "train on a folder of videos: writes a model and a report"
-    ),
+    "run": Command("cocon.commands.run", DAILY_USE, "make a target of the workflow, such as eval_hmdb51"),
     "status": Command("cocon.commands.status", STUDIES, "show how far a run is, and its results so far"),
     "clean": Command(
         "cocon.commands.clean", STUDIES, "show what takes the disk, and free what is not needed"

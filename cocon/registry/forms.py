@@ -26,14 +26,16 @@ class Form(NamedTuple):
     Attributes:
         listing: takes a data set's settings, and returns its :class:`~cocon.datasets.listing.Listing`.
         jobs: its :class:`~cocon.workflow.stages.form_jobs.FormJobs`.
-        chooser: a :class:`~cocon.own.setup.chooser.Chooser`, which writes the settings of a new project.
-        guide: a :class:`~cocon.own.commands.run_guide.Guide`, which speaks for it in ``cocon run``.
+        chooser: a class that writes the settings of a new project.
+        guide: a class that speaks for it in ``cocon run``.
         roles: counts its videos for a plan, like :func:`~cocon.planning.amount.count_clips`.
         plan: a :class:`~cocon.planning.stages.Plan`, which estimates the cost of its jobs.
         results: takes the folder of finished results, and returns their tables for the terminal.
         headline: takes that folder too, and returns its main figures in a phrase; "" if it has none.
         rules: files with further rules, which the Snakefile includes.
         rows: what messages call the rows of its tables of videos.
+        lists: the :class:`~cocon.workflow.records.lists.VideoLists` of a run. That of clips serves all forms.
+        follower: likewise its :class:`~cocon.wiring.follower.Follower`.
     """
 
     listing: str = ""
@@ -46,6 +48,8 @@ class Form(NamedTuple):
     headline: str = ""
     rules: tuple[Path, ...] = ()
     rows: str = "videos"
+    lists: str = ""
+    follower: str = ""
 
 
 FORMS = {CLIPS: Form()}

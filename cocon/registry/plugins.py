@@ -28,7 +28,7 @@ VARIABLE = "COCON_PLUGINS"
 LOADED_FILES: dict[Path, ModuleType] = {}
 
 #: Our own plugins. The pipeline also works if their packages have been deleted.
-BUILT_IN = ("cocon.timelines.plugin", "cocon.inference.plugin", "cocon.labelling.plugin")
+BUILT_IN = ("cocon.own.plugin", "cocon.timelines.plugin", "cocon.inference.plugin", "cocon.labelling.plugin")
 
 
 def load_built_in() -> None:

@@ -27,14 +27,13 @@ from typing import Any
 from snakemake.logging import logger
 
 from cocon.config import flat, merged
-from cocon.config.advised_commands import OPTIONS_OF_KEYS
+from cocon.config.advised_commands import CALLED_BY_FIT, OPTIONS_OF_KEYS
 from cocon.config.schema import FolderDataset
 from cocon.config.sweeps import add_variants
 from cocon.config.under_snakemake import different
 from cocon.errors import CoConError, ConfigError, OutputError
 from cocon.files import write_text
 from cocon.migrations.projects import values_of_lost_files
-from cocon.own.setup.fit import CALLED_BY_FIT
 from cocon.shards.writer import work_folder
 from cocon.text.terminal import printable
 from cocon.text.words import listed

@@ -28,7 +28,7 @@ from cocon.machine.host import put_commands_on_path
 from cocon.machine.run_guard import guarded_processes
 from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.migrations.projects import upgrade
-from cocon.own.workflow.own_folders import OwnFolders
+from cocon.registry.forms import CLIPS, code_or, form_named
 from cocon.registry.parts import PARTS
 from cocon.text import messages
 from cocon.wiring import checked, cluster_jobs
@@ -36,6 +36,7 @@ from cocon.wiring.downloads import Downloads
 from cocon.wiring.edited_code import EditedCode
 from cocon.wiring.execution import Execution, speed_up_local_jobs
 from cocon.wiring.finished import FinishedResults
+from cocon.wiring.follower import Follower
 from cocon.wiring.forgotten_settings import ForgottenSettings
 from cocon.wiring.journal import Journal
 from cocon.wiring.kept_run import KeptRun
@@ -113,7 +114,8 @@ class Session:
         self._metadata = Metadata(workflow, self.project, self.reruns)
         self._forgotten_settings = ForgottenSettings(workflow, self.project, self.reruns, self.request)
         self._kept_run = KeptRun(workflow, self.project, self.reruns, self.request)
-        self._own_folders = OwnFolders(workflow, self.project, self.reruns, self._locks)
+        follower = code_or(form_named(CLIPS).follower, Follower)
+        self._follower = follower(workflow, self.project, self.reruns, self._locks)
         self._execution = Execution(workflow)
         self._journal = Journal(workflow, self.project, self.own_name)
         self._process_guard = ExitStack()
@@ -190,12 +192,12 @@ class Session:
     def _check_plan(self) -> None:
         self.downloads.after_planning()
         self._forgotten_settings.check()
-        self._own_folders.check()
+        self._follower.check()
         self.reruns.after_planning()
         EditedCode(self.workflow, self.project.records, self.reruns).check()
         self._plan.check_settings(self.reruns.datasets)
         self.machine.prepare_conda()
-        self._own_folders.after_planning(is_real_run=self.request.is_real_run)
+        self._follower.after_planning(is_real_run=self.request.is_real_run)
         if self.request.is_run and not self.workflow.touch:
             self.repairs.check()
             announce_sizes(self.project, self.machine, self._plan.jobs())
@@ -256,7 +258,7 @@ class Session:
         if not self.workflow.touch:
             self._metadata.remember_shards()
             self.reruns.before_jobs()
-            self._own_folders.before_jobs()
+            self._follower.before_jobs()
             self.repairs.before_jobs()
             self._finished.before_jobs()
         self._save_metadata()
@@ -268,7 +270,7 @@ class Session:
         free_datasets = self._free_datasets()
         self._metadata.save(free_datasets)
         self._forgotten_settings.save(free_datasets)
-        self._own_folders.save()
+        self._follower.save()
 
     @checked
     def _after_download(self) -> None:

@@ -12,7 +12,7 @@ from cocon.config.keys_read import Document
 from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
 from cocon.files import sha256_of
-from cocon.registry.forms import form_named
+from cocon.registry.forms import CLIPS, code_or, form_named
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.views import MOBILENET, VIEWS, shards_of
 from cocon.shards.signals import SHARD
@@ -297,7 +297,7 @@ class Project:
 
     def __init__(self, config: Config, look: bool = True) -> None:
         self.config = config
-        self.lists = VideoLists(config, look)
+        self.lists = code_or(form_named(CLIPS).lists, VideoLists)(config, look)
         self.paths = Paths(config)
         self.records = Records(config.results)
         self.times = ResultTimes(config.results)

@@ -12,14 +12,15 @@ from typing import Any
 import pytest
 import yaml
 
-from cocon.commands.run import new_defaults, run
 from cocon.commands.run_progress import Progress, RunningJob, sentence
+from cocon.commands.run_targets import new_defaults
 from cocon.config import PROGRAM
 from cocon.config.defaults import kept_keys
 from cocon.config.load import load_config
 from cocon.errors import CoConError, ConfigError
 from cocon.machine.gpu.cards import Card
 from cocon.machine.gpu.choice import Survey
+from cocon.own.commands.run import run
 from cocon.own.commands.run_folder import describe_folder
 from cocon.own.commands.run_guide import Choices
 from cocon.own.folder.following import is_followed

@@ -15,8 +15,8 @@ READERS = (
     "cocon.data.observed",
     "cocon.data.signal_clips",
     "cocon.own.folder",
-    "cocon.own.tables.columns",
-    "cocon.own.tables.time_columns",
+    "cocon.own.labels",
+    "cocon.own.tables",
 )
 PROGRAM = """
 import json, sys

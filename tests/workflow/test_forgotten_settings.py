@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cocon.own.setup.fit import CALLED_BY_FIT
+from cocon.config.advised_commands import CALLED_BY_FIT
 from cocon.shards.writer import work_folder
 from tests.slurm.cluster import COMMANDS
 from tests.workflow.conftest import (

@@ -14,10 +14,10 @@ from cocon.datasets.identity import table_of
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings
+from cocon.own.workflow.lists import OwnLists
 from cocon.training.pretrain import PretrainSettings
 from cocon.workflow.checks.trainings import check_pretraining
 from cocon.workflow.project import Paths, Project
-from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.stages import encoders, evaluation, export, extraction
 from tests.workflow.conftest import DEMO, MINE, VIEWS, config_with, write_table, write_video
 
@@ -218,7 +218,7 @@ def relabel(video: str) -> None:
 
 
 def identities(**keys: Any) -> list[Any]:
-    lists = VideoLists(config_with(mine={"shards": 2, **keys}))
+    lists = OwnLists(config_with(mine={"shards": 2, **keys}))
     return [*(lists.members("mine", shard) for shard in range(2)), lists.table("mine", labels=True)]
 
 
@@ -232,7 +232,7 @@ def test_videos_are_known_by_their_files(folder: Path) -> None:
 
 def test_a_video_that_is_added_or_missing_is_noticed(folder: Path) -> None:
     def table() -> Any:
-        return VideoLists(config_with(mine={}), look=False).table("mine", labels=True)
+        return OwnLists(config_with(mine={}), look=False).table("mine", labels=True)
 
     before = table()
     write_table(folder, ["a,x,train", "b,x,train", "c,x,test", "d,x,test", "e,x,test"])
@@ -275,7 +275,7 @@ def test_labels_that_choose_are_those_of_each_pretraining(folder: Path) -> None:
     def labels(pretrain_split: str) -> list[str]:
         chosen = config_with(mine={"pretrain_split": pretrain_split})
         splits = ("1", "2") if pretrain_split == "each" else (pretrain_split,)
-        return [VideoLists(chosen).training_labels("mine", split) for split in splits]
+        return [OwnLists(chosen).training_labels("mine", split) for split in splits]
 
     before = {name: labels(name) for name in ("each", "all", "common", "1")}
     relabel("a")
@@ -352,7 +352,7 @@ def test_the_encoders_of_another_data_set_may_have_seen_the_same_videos(folder: 
         "other": MINE | {"pretrain_on": "mine"},
         "elsewhere": MINE | {"pretrain_on": "mine", "videos": str(folder)},
     }
-    lists = VideoLists(config_with(datasets=datasets))
+    lists = OwnLists(config_with(datasets=datasets))
     assert lists.seen("mine") == {}
     assert lists.seen("whole") == {"1": (1, 1), "2": (1, 1)}
     assert lists.seen("same") == {"2": (1, 1)}, "it has the encoders of split 1"

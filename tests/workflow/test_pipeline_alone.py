@@ -1,4 +1,4 @@
-"""The pipeline works in a copy of the project from which timelines and the use of models are deleted."""
+"""The pipeline works in a copy of the project without own data, timelines and the use of models."""
 
 import json
 import os
@@ -23,7 +23,7 @@ def copy(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     half_written = shutil.ignore_patterns("*.pyc.*", "*.tmp.*")  # compiled modules and kernels come along
     for package in ("cocon", "view_extractors"):
         shutil.copytree(repository / package, folder / package, ignore=half_written)
-    for package in ("timelines", "inference", "labelling"):
+    for package in ("own", "timelines", "inference", "labelling"):
         shutil.rmtree(folder / "cocon" / package)
     (folder / "cocon" / "api.py").unlink()
     (folder / "cocon" / "timelines" / "__pycache__").mkdir(parents=True)  # as `git rm` leaves it
@@ -51,6 +51,9 @@ def test_the_deleted_parts_are_out_of_reach(copy: Path, tmp_path: Path) -> None:
     settings = json.dumps(MINE | {"untrimmed": True})
     refusal = cocon(copy, tmp_path, "index", "--settings", settings, "--output", "videos.csv", status=2)
     assert "lacks the code for recordings" in refusal
+    refusal = cocon(copy, tmp_path, "index", "--settings", json.dumps(MINE), "--output", "a.csv", status=2)
+    assert "lacks the code for your own data" in refusal
+    assert "pretrain_stage" in cocon(copy, tmp_path, "run", "eval_demo", "--dry-run")
 
 
 @pytest.mark.thorough

@@ -95,7 +95,7 @@ class Cost:
 
 def published() -> dict[str, Extent]:
     """Return the known size of each public data set, by its kind."""
-    extents = {kind: registry.source(kind).official.extent for kind in registry.SOURCES}
+    extents = {kind: registry.source(kind).official.extent for kind in registry.PUBLIC}
     return {kind: extent for kind, extent in extents.items() if extent}
 
 

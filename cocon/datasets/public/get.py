@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 from cocon.datasets.public.archives import Member, UnreadableArchiveError, check_reader, is_archive, unpack
 from cocon.datasets.public.other_names import hint_on_other_names
 from cocon.datasets.published import Archive, Download, Part, archive_folder
-from cocon.datasets.registry import SOURCES, source
+from cocon.datasets.registry import PUBLIC, source
 from cocon.errors import AssetError, DatasetError
 from cocon.files import atomic_path, file_lock, fingerprint, read_json, write_json
 from cocon.files.download import Offer, bytes_in, download_any, partial_path
@@ -65,7 +65,7 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
     if dataset_source.download is None:
         raise DatasetError(
             f"a dataset of the kind '{settings.kind}' cannot be downloaded",
-            "public kinds: " + ", ".join(name for name in SOURCES if source(name).download),
+            "public kinds: " + ", ".join(PUBLIC),
         )
     user_paths = own or settings.from_archives
     store = archive_folder(settings)

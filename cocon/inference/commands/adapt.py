@@ -13,19 +13,11 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cocon.commands.arguments import (
-    add_batch_size,
-    add_columns,
-    add_device,
-    add_interpreters,
-    add_views,
-    columns_of,
-    videos_of,
-    views_of,
-)
+from cocon.commands.arguments import add_batch_size, add_device, add_interpreters
 from cocon.files import output_folder
 from cocon.inference.commands.arguments import IncompleteError, machine_of
 from cocon.inference.views.worker import head_start
+from cocon.own.commands.arguments import add_columns, add_views, columns_of, videos_of, views_of
 from cocon.text.terminal import aligned, printable, say
 
 if TYPE_CHECKING:

@@ -12,20 +12,11 @@ import argparse
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cocon.commands.arguments import (
-    add_batch_size,
-    add_columns,
-    add_device,
-    add_interpreters,
-    add_views,
-    model_names,
-    videos_of,
-    views_of,
-    warn_if_given,
-)
+from cocon.commands.arguments import add_batch_size, add_device, add_interpreters, model_names, warn_if_given
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import output_file
 from cocon.inference.commands.arguments import IncompleteError, add_jobs, machine_beside_jobs, without_outputs
+from cocon.own.commands.arguments import add_columns, add_views, videos_of, views_of
 
 if TYPE_CHECKING:
     from cocon.inference.embedding import EmbeddingSpace

@@ -20,15 +20,10 @@ from typing import TYPE_CHECKING
 
 from cocon.commands.arguments import (
     add_batch_size,
-    add_columns,
     add_device,
     add_interpreters,
     add_shards,
-    add_views,
     add_workers,
-    columns_of,
-    videos_of,
-    views_of,
     warn_if_given,
 )
 from cocon.errors import ConfigError
@@ -36,6 +31,7 @@ from cocon.files import output_file, write_csv
 from cocon.files.videos import is_camera, is_stream
 from cocon.inference.commands.arguments import add_jobs, machine_beside_jobs, wants_jobs, without_outputs
 from cocon.inference.views.worker import head_start
+from cocon.own.commands.arguments import add_columns, add_views, columns_of, videos_of, views_of
 from cocon.text.terminal import say
 
 if TYPE_CHECKING:

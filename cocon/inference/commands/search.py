@@ -11,10 +11,11 @@ import argparse
 import logging
 from pathlib import Path
 
-from cocon.commands.arguments import add_device, add_interpreters, add_shards, add_views, views_of
+from cocon.commands.arguments import add_device, add_interpreters, add_shards
 from cocon.errors import ConfigError
 from cocon.files import output_file
 from cocon.inference.commands.arguments import machine_of
+from cocon.own.commands.arguments import add_views, views_of
 from cocon.text.terminal import aligned, printable, say
 
 log = logging.getLogger(__name__)

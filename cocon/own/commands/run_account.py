@@ -10,12 +10,11 @@ from typing import NamedTuple
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.equal_files import left_out_copies
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TEST, TRAIN, read_manifest
+from cocon.datasets.manifest import LAYOUTS, TEST, TRAIN, read_manifest
 from cocon.datasets.registry import listing_of
 from cocon.errors import CoConError
 from cocon.files import write_csv
 from cocon.files.videos import videos_below
-from cocon.own.tables.layout import LAYOUTS
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard

@@ -11,6 +11,7 @@ from cocon.config.schema import Config, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.findings import named, without_file
 from cocon.datasets.label_counts import classes_by_split
+from cocon.datasets.likely_files import with_likely_file
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.unlabelled import takes_any_table, uses_unlabelled
@@ -21,7 +22,6 @@ from cocon.own.folder.following import is_followed
 from cocon.own.partners.given_views import GivenViews
 from cocon.own.setup.chooser import refuse_motifs
 from cocon.own.setup.subjects import Subjects
-from cocon.own.tables.likely_files import with_likely_file
 from cocon.own.tables.unobeyed import refuse_unobeyed
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say

@@ -6,14 +6,13 @@ import logging
 import os
 from collections import defaultdict
 from collections.abc import Sequence
-from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from cocon.commands.run_targets import configuration, data_sets_of
 from cocon.config.advised_commands import OPTIONS_OF_KEYS
-from cocon.config.defaults import with_new_defaults
-from cocon.config.load import first_file, load_settings
+from cocon.config.load import first_file
 from cocon.config.schema import Columns, Config
 from cocon.errors import ConfigError
 from cocon.own.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
@@ -33,21 +32,13 @@ def with_settings_of_targets(
     """
     base_file = first_file()
 
-    def configuration() -> Config:
-        """Load the configuration as the workflow will, with ``--configfile`` and ``--config``."""
-        try:
-            changed = snakemake.parse_config(options.config)
-        except ValueError:
-            raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
-        return load_settings(files=options.configfile, changes=changed, lenient=True)
-
     try:
-        config = configuration()
+        config = configuration(snakemake, options)
     except ConfigError:  # the user's settings may only change keys of a data set that a folder's own describe
         if not (stored := [path for path in map(stored_settings, options.targets) if path.is_file()]):
             raise
         options.configfile = [*stored, *options.configfile]
-        config = configuration()
+        config = configuration(snakemake, options)
     if tables:
         table = one_table(tables, options.targets, choices, config, [base_file, *options.configfile])
         choices = replace(choices, table=table)
@@ -70,11 +61,11 @@ def with_settings_of_targets(
                 *settings_files,
                 *(file for file in options.configfile if file not in stored),
             ]
-            config = configuration()
+            config = configuration(snakemake, options)
     options.targets = targets
     if overrides := _differing_choices(config, targets, choices):
         options.config = [*(options.config or ()), f"datasets={json.dumps(overrides)}"]
-        config = configuration()
+        config = configuration(snakemake, options)
     return config
 
 
@@ -153,21 +144,3 @@ def _check_subjects(config: Config, name: str, subjects: Subjects) -> None:
         )
     if subjects == "persons" and "pose" not in views:  # its user may have taken that view out
         log.warning("--subjects persons adds no poses: the settings of %s have other views", name)
-
-
-def data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:
-    """Return the data sets that targets such as ``eval_demo`` name."""
-    names = dict.fromkeys(target.partition("_")[2] for target in targets)
-    return [name for name in names if name in config.datasets]
-
-
-def new_defaults(config: Config, targets: Sequence[str]) -> AbstractContextManager[None]:
-    """Return a context in which the data sets of some targets have the current defaults. A run stores these.
-
-    Raises:
-        ConfigError: no target names a data set.
-    """
-    names = data_sets_of(config, targets)
-    if not names:
-        raise ConfigError("--new-defaults needs a dataset", "name its folder, or a target such as eval_demo")
-    return with_new_defaults(names)

@@ -18,10 +18,8 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.known.ledger import knows_its_files
 from cocon.datasets.label_sets import rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.datasets.published import Source
-from cocon.datasets.ranges import with_ranges
+from cocon.datasets.pairing import pair_files
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
-from cocon.datasets.unlabelled import with_unlabelled
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, videos_below
@@ -29,6 +27,7 @@ from cocon.own.folder.folder_table import deal_splits, on_both_sides, table_from
 from cocon.own.folder.following import FollowedTable, follow_folders, is_followed
 from cocon.own.folder.levels import groups_in_paths
 from cocon.own.folder.paths import path_below, place_of
+from cocon.own.folder.unlisted import with_unlabelled
 from cocon.own.known.kept import with_kept_split, with_kept_split_of_sets
 from cocon.own.labels.files import completed_names, has_file
 from cocon.own.labels.for_training import TrainingReader
@@ -36,7 +35,6 @@ from cocon.own.labels.observers import observer_column
 from cocon.own.labels.rows import check_one_label, merge_repeated, spell_alike
 from cocon.own.labels.table import need_videos_and_labels
 from cocon.own.partners.cameras import without_other_media
-from cocon.own.partners.pairing import pair_files
 from cocon.own.split.grouping import with_whole_groups
 from cocon.own.tables.columns import (
     ACCEPTED_AT,
@@ -48,6 +46,7 @@ from cocon.own.tables.columns import (
     read_rows,
     split_number,
 )
+from cocon.own.tables.ranges import with_ranges
 from cocon.own.tables.split_column import name_flagged_split, role_in_cell
 from cocon.own.tables.time_columns import RangeColumns, range_columns
 from cocon.signals.recordings import recording_id, signal_at, signals_below
@@ -55,7 +54,6 @@ from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
 
 log = logging.getLogger(__name__)
 
-_ADVICE = "put the files below {videos}, or correct the column 'video' of the table"
 #: The temporary role of a video with an empty split cell, until it is assigned to a fold.
 _UNASSIGNED = "divided"
 
@@ -415,6 +413,3 @@ def _classes_of_one_fold(videos: Sequence[Video], fold_by_group: Mapping[str, st
             folds_by_class[video.label].add(fold_by_group.get(video.group))
     rare = {label for label, folds in folds_by_class.items() if len(folds) == 1}
     return rare if len(folds_by_class) - len(rare) >= 2 else set()
-
-
-SOURCE = Source("your own videos", list_videos, _ADVICE)

@@ -5,8 +5,8 @@ A user's table is never written to, so the messages say what to write there.
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from pathlib import PurePosixPath
 
 from cocon.config.schema import Dataset, FolderDataset
@@ -35,8 +35,17 @@ def refuse_former_names(comparison: Comparison) -> None:
     _refuse_unlisted_held_out(comparison)
 
 
-def name_moved_files(error: DatasetError, settings: Dataset) -> None:
+@contextmanager
+def naming_moved_files(settings: Dataset) -> Iterator[None]:
     """If the error of a listing speaks of files that have moved, raise one that adds their new names."""
+    try:
+        yield
+    except DatasetError as error:
+        _name_moved_files(error, settings)
+        raise
+
+
+def _name_moved_files(error: DatasetError, settings: Dataset) -> None:
     if not knows_its_files(settings) or is_followed(settings):
         return
     named = {}

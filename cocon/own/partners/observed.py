@@ -2,16 +2,16 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple, Self
 
 from cocon.config.schema import Dataset, DemoDataset, FolderDataset
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.manifest import Video
+from cocon.datasets.observed_files import ObservedFiles
 from cocon.errors import DatasetError
 from cocon.own.known.pairs import known_pairs
 from cocon.own.partners.cameras import without_second_videos
@@ -22,42 +22,14 @@ from cocon.own.tables.label_columns import label_columns
 from cocon.registry.forms import CLIPS
 from cocon.signals.clock import SignalFile
 from cocon.signals.formats.columns import split_unit, words
-from cocon.signals.layout import Layout, usual_layout
 from cocon.signals.options import ReadOptions
 from cocon.signals.read import readable_suffixes
 from cocon.signals.recordings import as_recordings, files_in, signal_at
-from cocon.signals.signal import Signal
 from cocon.text.words import counted, listed
 from cocon.video import Footage, Region
 
-_OTHERS = "the other files"
 #: A larger file has more than a header.
 _LONGEST_HEADER = 4096
-
-
-class ObservedFiles(NamedTuple):
-    """The files of one view by the id of their recording, and the layout that they all fit into."""
-
-    files: Mapping[str, SignalFile]
-    layout: Layout
-
-    @classmethod
-    def of(cls, files: Mapping[str, SignalFile]) -> Self:
-        """Find the layout of some files. Raises DatasetError if one does not fit the others."""
-        layout = usual_layout([file.outline.layout for file in files.values()])
-        for file in files.values():
-            layout.places_of(file.outline.layout, file.path, _OTHERS)
-        return cls(files, layout)
-
-    @property
-    def options(self) -> ReadOptions:
-        """How all the files are read."""
-        return next(iter(self.files.values())).options._replace(region=None)
-
-    def read(self, recording: str) -> Signal:
-        """Return the samples of a recording, on its clock."""
-        file = self.files[recording]
-        return self.layout.arranged(file.read(), file.path, _OTHERS)
 
 
 def with_own_files(settings: Dataset) -> AbstractContextManager[None]:

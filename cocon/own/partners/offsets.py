@@ -5,9 +5,9 @@ from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import Columns
+from cocon.datasets.manifest import LAYOUTS
 from cocon.errors import DatasetError
 from cocon.own.tables.columns import Row, known_names, rows_of, usual_column
-from cocon.own.tables.layout import LAYOUTS
 from cocon.signals.finding import recording_name
 from cocon.text.tables import open_table
 from cocon.text.times import parse_time

@@ -3,11 +3,23 @@
 from collections.abc import Callable
 
 from cocon.config.schema import Dataset
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.errors import DatasetError
-from cocon.own.partners.cameras import second_chunks, without_second_videos
+from cocon.own.partners.cameras import second_chunks, second_clip, without_second_videos
 from cocon.own.partners.observed import observed_files, with_own_files
+
+
+class PairedListing(Listing):
+    """The lists of clips that have files of other modalities."""
+
+    def second_videos_to_extract(self, settings: Dataset, name: str, videos: list[Video]) -> list[Video]:
+        """Return what is extracted of a second camera, which takes opening the files of both."""
+        files = self.second_videos[name]
+        rate = settings.observed[name].rate
+        with reading_of(settings).applied():
+            return [second_clip(video, files[video.path], rate) for video in self.filmed_by(name, videos)]
 
 
 def list_with_observed_views(settings: Dataset, list_clips: Callable[[Dataset], list[Video]]) -> Listing:
@@ -30,7 +42,9 @@ def list_with_observed_views(settings: Dataset, list_clips: Callable[[Dataset], 
     for name, files in partners.second_videos.items():
         filmed = second_chunks(ranges, files, settings.observed[name].rate)
         unfilmed[name] = {video.id for video in ranges} - {video.id for video in filmed}
-    listing = Listing(videos, videos, videos, observed, partners.second_videos, partners.namings, unfilmed)
+    listing = PairedListing(
+        videos, videos, videos, observed, partners.second_videos, partners.namings, unfilmed
+    )
     _check_training_has_views(settings, listing)
     return listing
 

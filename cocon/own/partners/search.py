@@ -8,10 +8,10 @@ from pathlib import Path, PurePath
 from typing import NamedTuple
 
 from cocon.datasets.manifest import Video
+from cocon.datasets.pairing import Pairs, pair_files
 from cocon.datasets.partner_names import Naming
 from cocon.errors import DatasetError
 from cocon.own.partners.cameras import holds_view, offset_by_names, video_files, with_offset
-from cocon.own.partners.pairing import Pairs, pair_files
 from cocon.own.partners.placing import FilesByView
 from cocon.own.tables.layout import layout_to_train
 from cocon.shards.ranges import range_of

@@ -10,6 +10,7 @@ from cocon.classifiers.costs import cost_of
 from cocon.config.defaults import recipe_as_begun
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.observed import ObservedView
+from cocon.config.usual_recipes import OF_OBSERVED_VIEWS, RECIPE
 from cocon.datasets.listing import Listing
 from cocon.errors import ConfigError
 from cocon.files.hub import check_available
@@ -17,13 +18,7 @@ from cocon.machine.gpu.choice import find_gpus
 from cocon.own.folder.signal_folders import name_of_view
 from cocon.own.partners.given_views import GivenViews
 from cocon.own.setup.new_settings import NewSettings
-from cocon.own.setup.recipe_choice import (
-    OF_OBSERVED_VIEWS,
-    PUBLISHED_MODELS,
-    RECIPE,
-    VIDEO_MODEL,
-    without_persons,
-)
+from cocon.own.setup.recipe_choice import PUBLISHED_MODELS, VIDEO_MODEL, without_persons
 from cocon.own.setup.subjects import Subjects, has_colours, subjects_in
 from cocon.own.tables.table_survey import sign_of_several_labels
 from cocon.registry.forms import CLIPS

@@ -14,6 +14,7 @@ from typing import Any
 import yaml
 
 from cocon.config import merged
+from cocon.config.advised_commands import CALLED_BY_FIT
 from cocon.config.load import load_settings
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ConfigError
@@ -26,8 +27,6 @@ from cocon.text.messages import report
 
 log = logging.getLogger(__name__)
 
-#: The variable that tells ``cocon run`` to stop if the program that has started it is killed.
-CALLED_BY_FIT = "COCON_CALLED_BY_FIT"
 NAME = "videos"
 SETTINGS = "fit.yaml"
 #: a fit with up to this factor more or fewer videos than the one before keeps its number of shards

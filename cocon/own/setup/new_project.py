@@ -6,6 +6,7 @@ from typing import Any
 
 from cocon.config.load import with_known_files
 from cocon.config.schema import Columns, Config, FolderDataset
+from cocon.config.usual_recipes import RECIPE
 from cocon.datasets.frame_folders import are_named_by_time, reading_of
 from cocon.datasets.joined_clips import refuse_joined_clips
 from cocon.datasets.listing import Listing
@@ -26,9 +27,6 @@ from cocon.own.setup.new_table import (
     goes_on_following,
     has_class_folders,
     table_of_given,
-)
-from cocon.own.setup.recipe_choice import (
-    RECIPE,
 )
 from cocon.own.setup.subjects import Subjects
 from cocon.registry.commands import all_commands

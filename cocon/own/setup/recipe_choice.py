@@ -5,12 +5,10 @@ from typing import Any
 
 from cocon.config import merged
 from cocon.config.schema import Config, Recipe
+from cocon.config.usual_recipes import OF_MANY_CLIPS
 from cocon.datasets.manifest import Video
 from cocon.own.setup.subjects import short_side
 
-RECIPE = "small"
-OF_MANY_CLIPS = "large"
-OF_OBSERVED_VIEWS = "observed"
 PUBLISHED_MODELS = ("xclip", "mobilenet")
 #: It joins them on a machine with a GPU. On a CPU it costs more than all other views together.
 VIDEO_MODEL = "vjepa2"

@@ -5,25 +5,20 @@ import math
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice
 from pathlib import Path
 
 import numpy as np
 
-from cocon.datasets.copies import find_copies, signature
+from cocon.datasets.copies import BEGINNING, FPS, find_copies, signature, small_frames
 from cocon.datasets.scenes import colour_histogram, split_by_scenes
 from cocon.own.split.grouping import connected
 from cocon.signals.finding import recording_name
 from cocon.signals.recordings import signal_at
 from cocon.text.progress import READING, progress_of
-from cocon.video import Span, VideoError, duration, open_video
+from cocon.video import Span, VideoError, duration
 
-#: Copies are recognised by their first frames at this rate.
-_FPS = 10
-_FRAMES = 30
 #: The number of frames in a video's colour histogram.
 _COLOUR_FRAMES = 6
-_SIZE = (64, 48)  # px
 #: Progress is logged rarely, since only the beginning of each video is decoded.
 _MIN_PROGRESS_STEP = 100
 #: These match the suffix of a clip (rec1_003, rec1-part2, rec1_b) and the mark of a copy (rec1 (1)).
@@ -37,26 +32,13 @@ _CAMERA_PREFIXES = ("clip", "dji", "dsc", "img", "mov", "movie", "mvi", "vid", "
 _LARGEST_SHARE = 0.9
 
 
-def small_frames(path: Path, span: Span | None = None, count: int = _FRAMES) -> list[np.ndarray]:
-    """Return the first ``count`` frames of a video or range at 10 frames/s, as RGB ``uint8`` (48, 64, 3).
-
-    The list is empty if the video cannot be decoded.
-    """
-    import cv2
-
-    with contextlib.suppress(VideoError), open_video(path, span) as video:
-        instants = islice(video.instants(_FPS), count)
-        return [cv2.resize(instant.frame, _SIZE, interpolation=cv2.INTER_AREA) for instant in instants]
-    return []
-
-
 def _colours_and_signature(path: Path) -> tuple[np.ndarray, np.ndarray]:
     """Return a video's colour histogram and its signature for finding copies."""
     frames = [] if signal_at(path) else small_frames(path)
     chosen = frames[:: math.ceil(len(frames) / _COLOUR_FRAMES) or 1]
     with contextlib.suppress(VideoError):
         # A long video may begin with a title.
-        if len(frames) == _FRAMES and (length := duration(path)) > 2 * _FRAMES / _FPS:
+        if len(frames) == BEGINNING and (length := duration(path)) > 2 * BEGINNING / FPS:
             starts = (length * (n + 1) / _COLOUR_FRAMES for n in range(_COLOUR_FRAMES - 1))
             later = [frame for start in starts for frame in small_frames(path, Span(start, math.inf), 1)]
             chosen = [frames[-1], *later]

@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 
 from cocon.config.schema import Columns
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import LAYOUTS, Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.files.videos import (
     VIDEO_SUFFIXES,
@@ -26,7 +26,7 @@ from cocon.own.labels.reader import LabelReader
 from cocon.own.labels.values import as_list
 from cocon.own.partners.offsets import Offsets
 from cocon.own.tables.columns import known_names, usual_column
-from cocon.own.tables.layout import LAYOUTS, other_files, read_layout
+from cocon.own.tables.layout import other_files, read_layout
 from cocon.own.tables.typed_ranges import with_typed_range, without_range
 from cocon.own.tables.video_table import read_videos
 from cocon.signals.recordings import files_in

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import Columns
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import LAYOUTS, Video
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
 from cocon.own.tables.columns import known_names, usual_column
@@ -15,8 +15,6 @@ from cocon.own.tables.cut_columns import region_columns
 from cocon.own.tables.video_table import read_videos
 from cocon.text.tables import open_table
 from cocon.video import Footage
-
-LAYOUTS = ("layout.csv", "layout.xlsx")
 
 
 def read_layout(folder: Path) -> list[Video]:

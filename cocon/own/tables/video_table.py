@@ -14,7 +14,7 @@ from cocon.config.schema import Columns
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.label_sets import cell_of, labels_in
 from cocon.datasets.manifest import UNUSED, Video
-from cocon.datasets.ranges import check_ends, with_ranges
+from cocon.datasets.ranges import check_ends
 from cocon.errors import DatasetError
 from cocon.files.videos import refuse_url
 from cocon.own.folder.levels import role_in_name
@@ -30,6 +30,7 @@ from cocon.own.tables.cut_columns import (
     refuse_packed_region,
     region_columns,
 )
+from cocon.own.tables.ranges import with_ranges
 from cocon.own.tables.split_column import role_in_cell, roles_in, split_column
 from cocon.own.tables.time_columns import RangeColumns
 from cocon.own.tables.typed_ranges import with_typed_range, without_range

@@ -16,8 +16,10 @@ from cocon.datasets.unlabelled import takes_any_table
 from cocon.own.folder.followed_table import TableUpdate
 from cocon.own.folder.following import is_followed
 from cocon.own.known.refusals import refuse_likely_mistakes
+from cocon.own.workflow.lists import OwnLists
 from cocon.registry.views import view_named
 from cocon.text.terminal import printable
+from cocon.wiring.follower import Follower
 from cocon.wiring.reruns import Reruns
 from cocon.workflow.checks.locks import RunLocks
 from cocon.workflow.jobs import Job
@@ -27,15 +29,11 @@ from cocon.workflow.records.retraining import RetrainingThreshold, forget_pretra
 from cocon.workflow.stages.pretrained_clips import threshold_of_job
 
 
-class OwnFolders:
+class OwnFolders(Follower):
     """The changes of a ``project``'s folders in one run of Snakemake's ``workflow``."""
 
     def __init__(self, workflow: Any, project: Project, reruns: Reruns, locks: RunLocks) -> None:
-        self._workflow = workflow
-        self._project = project
-        self._config = project.config
-        self._reruns = reruns
-        self._locks = locks
+        super().__init__(workflow, project, reruns, locks)
         self._prepared_nodes: set[Any] = set()
         self._thresholds: dict[tuple[str, ...], RetrainingThreshold | None] = {}
         project.records.excused_changes = self._changes_below_threshold
@@ -52,7 +50,9 @@ class OwnFolders:
 
     def check(self) -> None:
         """Stop at changes of the files that are seldom meant, unless the user has forced their listing."""
-        for dataset, comparison in sorted(self._project.lists.comparisons.items()):
+        lists = self._project.lists
+        assert isinstance(lists, OwnLists)
+        for dataset, comparison in sorted(lists.comparisons.items()):
             is_meant = self._reruns.is_forced(["index"], [self._project.paths.manifest(dataset)])
             if dataset in self._reruns.datasets and not is_meant:
                 refuse_likely_mistakes(comparison)

@@ -3,10 +3,11 @@
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import motif_count, parse_inputs
+from cocon.commands.arguments import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
 from cocon.files import output_file
+from cocon.own.commands.arguments import motif_count
 from cocon.text.terminal import say
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.motifs.discovery import find_motifs, write_motifs

@@ -22,6 +22,7 @@ from cocon.datasets.splits import pretraining_videos
 from cocon.errors import CoConError, DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.own.folder.listing import with_dealt_roles
+from cocon.own.known.refusals import naming_moved_files
 from cocon.own.partners.cameras import second_chunks
 from cocon.own.partners.observed import observed_files, with_own_files
 from cocon.own.split.grouping import families
@@ -146,6 +147,11 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     Raises:
         DatasetError: the folder or the table is missing or has a fault, with its line.
     """
+    with naming_moved_files(settings):
+        return _list_recordings(settings)
+
+
+def _list_recordings(settings: FolderDataset) -> Untrimmed:
     if not settings.videos.is_dir() and not is_absent(settings.videos):
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
     with with_own_files(settings):

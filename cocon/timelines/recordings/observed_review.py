@@ -7,12 +7,12 @@ from pathlib import Path
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import extent_of
+from cocon.datasets.manifest import LAYOUTS
 from cocon.errors import DatasetError
 from cocon.own.partners.cameras import doubt_about_second_video, extent_at_rate, video_files
 from cocon.own.partners.observed import with_own_files
 from cocon.own.partners.offsets import Offsets
 from cocon.own.partners.placing import offset_hint
-from cocon.own.tables.layout import LAYOUTS
 from cocon.shards.ranges import chunk_of
 from cocon.signals.clock import SignalFile
 from cocon.signals.finding import files_but_videos, is_newer, unfiltered_stem

@@ -6,6 +6,7 @@ from pathlib import Path
 from cocon.config.schema import FolderDataset, Recipe
 from cocon.config.schema.datasets import USUAL_MOTIFS
 from cocon.config.schema.observed import ObservedView
+from cocon.config.usual_recipes import RECIPE
 from cocon.datasets.listing import Listing
 from cocon.errors import ConfigError, DatasetError
 from cocon.own.folder.signal_folders import name_of_view
@@ -13,7 +14,6 @@ from cocon.own.partners.given_views import GivenViews
 from cocon.own.partners.observed import with_own_files
 from cocon.own.setup.chooser import Chooser, Given
 from cocon.own.setup.new_settings import NewSettings
-from cocon.own.setup.recipe_choice import RECIPE
 from cocon.own.setup.subjects import Subjects, share_of_subject
 from cocon.registry.protocols import STEP
 from cocon.registry.views import SWAY, WHOLE

@@ -10,13 +10,14 @@ from cocon.config import PROGRAM, merged
 from cocon.config.keys_read import defaults_of
 from cocon.config.load import load_config
 from cocon.config.schema import Config, FolderDataset
+from cocon.config.usual_recipes import RECIPE
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 from cocon.own.folder.folder_table import table_from_folder
 from cocon.own.partners.observed import with_own_files
-from cocon.own.setup.recipe_choice import RECIPE, Choice, keys_of_crops
+from cocon.own.setup.recipe_choice import Choice, keys_of_crops
 from cocon.own.setup.subjects import Subjects
 from cocon.signals.recordings import signals_below
 from cocon.timelines.recordings.recording import length

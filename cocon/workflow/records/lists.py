@@ -16,11 +16,11 @@ from pathlib import Path
 from typing import Any
 
 from cocon.config.advised_commands import run_command
-from cocon.config.schema import Config, Dataset, FolderDataset
+from cocon.config.schema import Config, FolderDataset
 from cocon.config.schema.extraction import decoding_of
 from cocon.datasets.elsewhere import stand_ins_of
 from cocon.datasets.findings import check_videos, named
-from cocon.datasets.frame_folders import reading_of, review_frame_folders, review_numbering
+from cocon.datasets.frame_folders import reading_of, review_frame_folders
 from cocon.datasets.identity import (
     Identity,
     digest_of,
@@ -32,9 +32,10 @@ from cocon.datasets.identity import (
     tracked,
     training_of,
 )
-from cocon.datasets.known.ledger import knows_its_files, read_known_files, update_ledger
+from cocon.datasets.known.files import KnownFiles
+from cocon.datasets.known.ledger import update_ledger
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, videos_of
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
 from cocon.datasets.registry import listing_of
 from cocon.datasets.split_checks import seen_in_pretraining
@@ -46,17 +47,11 @@ from cocon.datasets.splits import (
     stand_apart,
     with_labels_to_choose_by,
 )
-from cocon.errors import CoConError, DatasetError
+from cocon.errors import CoConError
 from cocon.files.absent_videos import is_absent, use_stand_ins
-from cocon.own.known.comparison import Comparison
-from cocon.own.known.refusals import refuse_former_names
-from cocon.own.split.seen import Relatives
-from cocon.own.workflow.moved_folder import follow_moved_folder
-from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
 from cocon.shards.format import UNKNOWN, FileState
-from cocon.text.messages import report
 from cocon.text.terminal import printable
 from cocon.text.words import counted
 from cocon.video.reading import READING, Reading
@@ -84,8 +79,6 @@ class VideoLists:
         self.look = look
         #: the data sets whose files have been identified by their sizes and times
         self.identified: set[str] = set()
-        #: for each listed data set that has noted its files, how these have changed since its last run
-        self.comparisons: dict[str, Comparison] = {}
         self._with_current_roles: set[str] = set()
         self._gone: dict[str, list[Video]] = {}
         self.listing = cache(self._listing)
@@ -102,7 +95,6 @@ class VideoLists:
         self.splits_independent = cache(self._splits_independent)
         self.check_labels = cache(self._check_labels)
         self.files = cache(self._states)
-        self._relatives = cache(self._find_relatives)
         self.held_out = cache(self._held_out)
         self.seen_clips = cache(self._seen_clips)
 
@@ -123,18 +115,18 @@ class VideoLists:
             use_stand_ins(stand_ins_of(settings, self.config.results / dataset))
             listing = listing_of(settings)
             if self.look:
-                self._compare(dataset, listing)
-            if not settings.rendered and self.look:
-                self._check_files(dataset, listing)
-            if settings.own and self.look:
-                review_frame_folders(settings, [video.location for video in listing.stored])
-            for view, files in listing.second_videos.items() if self.look else ():
-                review_numbering(settings, list(files.values()), view)
-            if settings.observed and settings.form == CLIPS and self.look:
-                _review_observed_views(settings, listing)
+                self._review(dataset, listing)
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
         gc.freeze()
         return listing
+
+    def _review(self, dataset: str, listing: Listing) -> None:
+        """Compare the lists of a data set with its files, and say what is doubtful."""
+        settings = self.config.datasets[dataset]
+        if not settings.rendered:
+            self._check_files(dataset, listing)
+        if settings.own:
+            review_frame_folders(settings, [video.location for video in listing.stored])
 
     def _check_files(self, dataset: str, listing: Listing) -> None:
         """Refuse a data set that lacks too many videos, and name those whose stored frames stand in."""
@@ -181,13 +173,6 @@ class VideoLists:
         for video in self.gone(dataset):
             by_shard[video.shard(self.config.datasets[dataset].shards)].append(video)
         return by_shard
-
-    def _compare(self, dataset: str, listing: Listing) -> None:
-        settings = self.config.datasets[dataset]
-        if knows_its_files(settings) and read_known_files(settings).last:  # a first dry run reads no file
-            comparison = Comparison.of(settings, listing)
-            refuse_former_names(comparison)
-            self.comparisons[dataset] = comparison
 
     def use_current_roles(self, dataset: str) -> None:
         """Pretrain on today's training videos, even where a round of labelling keeps former ones."""
@@ -268,15 +253,14 @@ class VideoLists:
         settings = self.config.datasets[original]
         listing = self.listing(original)
         results = self.config.results / dataset
-        files = None
-        if dataset == original and knows_its_files(settings):
-            comparison = self.comparisons.get(dataset) or Comparison.of(settings, listing)
-            files = comparison.today
-            if files.folder != comparison.former.folder:
-                follow_moved_folder(results, listing, times)
+        files = self._files_to_note(dataset, times) if dataset == original else None
         for origin in ("", *listing.second_videos):
             self._states_by_path(original, origin)
         update_ledger(settings, results, self._fingerprints(original).notes_of_today(), files)
+
+    def _files_to_note(self, dataset: str, times: ResultTimes) -> KnownFiles | None:
+        """Return what each file is used for, if the next run needs that."""
+        return None
 
     def changed_files(self, dataset: str, table: str = "") -> str:
         """Name the videos that have other content than in the manifest; "" if there are none.
@@ -400,41 +384,15 @@ class VideoLists:
         videos = self.pretrained(dataset)
         return limited_to(with_labels_to_choose_by(settings, videos), split) if split else videos
 
-    def _find_relatives(self, dataset: str, source: str) -> Relatives:
-        """Return the relation among the clips of a data set, and those that its encoders are from."""
-        videos = self.videos(dataset)
-        if source == dataset:
-            return Relatives(self.config.datasets[dataset], videos)
-        return Relatives(None, [*videos, *self.pretrained(source)])
-
     def _held_out(self, dataset: str, split: str) -> set[str]:
-        """Return the ids of the test clips, and of whatever is, copies or shares a file with one.
-
-        A pseudo-split has those of all splits.
-        """
-        videos = self.videos(dataset)
+        """Return the ids of the test clips. A pseudo-split has those of all splits."""
         splits = [split] if split in self.splits(dataset) else self.splits(dataset)
-        tested = [video for video in videos if video.label and TEST in map(video.splits.get, splits)]
-        untrained = [video for video in videos if any(video.splits.get(name) != TRAIN for name in splits)]
-        return {video.id for video in self._relatives(dataset, dataset).among(untrained, tested)}
+        videos = self.videos(dataset)
+        return {video.id for video in videos if video.label and TEST in map(video.splits.get, splits)}
 
     def _seen_clips(self, dataset: str, *, pretrained: bool) -> dict[str, set[str]]:
-        """Return, by split, the ids of the test clips that the classifiers have seen in any view.
-
-        With ``pretrained``, also of those that the encoders have.
-        """
-        videos = self.videos(dataset)
-        source = self.config.trained_on(dataset)
-        seen = {}
-        for split in self.splits(dataset):
-            tested = videos_of(videos, split, TEST, labelled=True)
-            relatives = self._relatives(dataset, dataset).among(tested, videos_of(videos, split, TRAIN))
-            with contextlib.suppress(DatasetError):  # encoders can be evaluated without their videos
-                if pretrained:
-                    learned = self._pretrained_for(dataset, split)
-                    relatives += self._relatives(dataset, source).among(tested, learned)
-            seen[split] = {video.id for video in relatives}
-        return seen
+        """Return, by split, the ids of the test clips that are left out. Official splits stay whole."""
+        return {split: set() for split in self.splits(dataset)}
 
     def seen(self, dataset: str) -> dict[str, tuple[int, int]]:
         """Count, for splits that stay whole, the test videos that were pretrained on and all test videos.
@@ -468,16 +426,6 @@ class VideoLists:
         listing = self.listing(dataset)
         with errors_named(dataset):
             listing.check_labels(self.config.datasets[dataset])
-
-
-def _review_observed_views(settings: Dataset, listing: Listing) -> None:
-    from cocon.own.partners.review import describe_pairing, doubts_about_pairing  # it loads all readers
-
-    for name in settings.observed:
-        for line in describe_pairing(name, settings, listing):
-            report(log, printable(line))
-        for doubt in doubts_about_pairing(name, settings, listing):
-            log.warning("%s", printable(doubt))
 
 
 @contextlib.contextmanager

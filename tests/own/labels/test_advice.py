@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from cocon.commands.arguments import columns_of
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.label_sets import NONE
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
+from cocon.own.commands.arguments import columns_of
 from cocon.own.labels.for_model import ModelReader
 from cocon.own.tables.inputs import listed_videos
 from cocon.own.tables.table_survey import notes_on_table

@@ -7,8 +7,8 @@ import shlex
 import pytest
 
 from cocon.cli import build_parser
-from cocon.commands.arguments import columns_of
 from cocon.errors import DatasetError
+from cocon.own.commands.arguments import columns_of
 from tests.timelines.annotations.test_observers import TWICE, bouts
 from tests.timelines.annotations.test_per_recording import tiers_of
 

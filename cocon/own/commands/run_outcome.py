@@ -11,6 +11,7 @@ from pkgutil import resolve_name
 
 from cocon.commands.plugin_option import plugin_options
 from cocon.commands.run_progress import Progress
+from cocon.commands.run_targets import are_partly_made, data_sets_of, say_what_is_made
 from cocon.commands.summary import say_results
 from cocon.config.schema import Config
 from cocon.datasets.unlabelled import takes_any_table
@@ -20,7 +21,6 @@ from cocon.files import read_json
 from cocon.own.commands.run_account import account_for_files
 from cocon.own.commands.run_comparison import compare_accuracy
 from cocon.own.commands.run_guide import guide_for
-from cocon.own.commands.run_settings import data_sets_of
 from cocon.registry.forms import CLIPS, form_named
 from cocon.registry.views import view_named
 from cocon.text.terminal import say
@@ -33,7 +33,7 @@ def say_outcome(config: Config, options: argparse.Namespace, progress: Progress)
     """Print the closing lines of a run that has succeeded with these options of Snakemake."""
     for name in data_sets_of(config, options.targets):
         _say_unused_files(config, name)
-    if options.until or options.omit_from or options.touch:  # the targets may be missing, or out of date
+    if are_partly_made(options):
         say("done")
     elif not progress.total and (reported := _own_reports(config, options.targets)):
         if progress.results_differ:
@@ -86,8 +86,7 @@ def _say_new_results(config: Config, targets: Sequence[str], progress: Progress)
     evaluated = say_results(config, targets)
     modelled = [name for name in config.datasets if f"model_{name}" in targets]
     if not evaluated and not modelled:
-        made = os.path.commonpath(progress.made or targets) or ", ".join(targets)
-        say(f"done: {made}" if progress.total else "\n".join(progress.said))
+        say_what_is_made(targets, progress)
     for name in data_sets_of(config, targets):
         _warn_of_empty_views(config, name)
         _say_cut_borders(config, name)

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from cocon.datasets.pairing import Pairs, pair_files
 from cocon.errors import DatasetError
-from cocon.own.partners.pairing import Pairs, pair_files
 
 
 def pairs_of(clips: str, files: str, view: str = "second", **options) -> Pairs:

@@ -1,0 +1,109 @@
+"""Compares the lists of a user's data set with the last run, and tells which test clips were seen."""
+
+import contextlib
+import logging
+from functools import cache
+
+from cocon.config.schema import Config, Dataset
+from cocon.datasets.frame_folders import review_numbering
+from cocon.datasets.known.files import KnownFiles
+from cocon.datasets.known.ledger import knows_its_files, read_known_files
+from cocon.datasets.listing import Listing
+from cocon.datasets.manifest import TEST, TRAIN, videos_of
+from cocon.errors import DatasetError
+from cocon.own.known.comparison import Comparison
+from cocon.own.known.refusals import refuse_former_names
+from cocon.own.split.seen import Relatives
+from cocon.own.workflow.moved_folder import follow_moved_folder
+from cocon.registry.forms import CLIPS
+from cocon.text.messages import report
+from cocon.text.terminal import printable
+from cocon.workflow.records.lists import VideoLists
+from cocon.workflow.records.times import ResultTimes
+
+log = logging.getLogger(__name__)
+
+
+class OwnLists(VideoLists):
+    """The lists of all data sets, among which a user's may change between runs.
+
+    Attributes:
+        comparisons: for each listed data set that has noted its files, how these have changed since then.
+    """
+
+    def __init__(self, config: Config, look: bool = True) -> None:
+        super().__init__(config, look)
+        self.comparisons: dict[str, Comparison] = {}
+        self._relatives = cache(self._find_relatives)
+
+    def _review(self, dataset: str, listing: Listing) -> None:
+        settings = self.config.datasets[dataset]
+        self._compare(dataset, listing)
+        super()._review(dataset, listing)
+        for view, files in listing.second_videos.items():
+            review_numbering(settings, list(files.values()), view)
+        if settings.observed and settings.form == CLIPS:
+            _review_observed_views(settings, listing)
+
+    def _compare(self, dataset: str, listing: Listing) -> None:
+        settings = self.config.datasets[dataset]
+        if knows_its_files(settings) and read_known_files(settings).last:  # a first dry run reads no file
+            comparison = Comparison.of(settings, listing)
+            refuse_former_names(comparison)
+            self.comparisons[dataset] = comparison
+
+    def _files_to_note(self, dataset: str, times: ResultTimes) -> KnownFiles | None:
+        settings = self.config.datasets[dataset]
+        if not knows_its_files(settings):
+            return None
+        listing = self.listing(dataset)
+        comparison = self.comparisons.get(dataset) or Comparison.of(settings, listing)
+        if comparison.today.folder != comparison.former.folder:
+            follow_moved_folder(self.config.results / dataset, listing, times)
+        return comparison.today
+
+    def _find_relatives(self, dataset: str, source: str) -> Relatives:
+        """Return the relation among the clips of a data set, and those that its encoders are from."""
+        videos = self.videos(dataset)
+        if source == dataset:
+            return Relatives(self.config.datasets[dataset], videos)
+        return Relatives(None, [*videos, *self.pretrained(source)])
+
+    def _held_out(self, dataset: str, split: str) -> set[str]:
+        """Return the ids of the test clips, and of whatever is, copies or shares a file with one.
+
+        A pseudo-split has those of all splits.
+        """
+        videos = self.videos(dataset)
+        splits = [split] if split in self.splits(dataset) else self.splits(dataset)
+        tested = [video for video in videos if video.label and TEST in map(video.splits.get, splits)]
+        untrained = [video for video in videos if any(video.splits.get(name) != TRAIN for name in splits)]
+        return {video.id for video in self._relatives(dataset, dataset).among(untrained, tested)}
+
+    def _seen_clips(self, dataset: str, *, pretrained: bool) -> dict[str, set[str]]:
+        """Return, by split, the ids of the test clips that the classifiers have seen in any view.
+
+        With ``pretrained``, also of those that the encoders have.
+        """
+        videos = self.videos(dataset)
+        source = self.config.trained_on(dataset)
+        seen = {}
+        for split in self.splits(dataset):
+            tested = videos_of(videos, split, TEST, labelled=True)
+            relatives = self._relatives(dataset, dataset).among(tested, videos_of(videos, split, TRAIN))
+            with contextlib.suppress(DatasetError):  # encoders can be evaluated without their videos
+                if pretrained:
+                    learned = self._pretrained_for(dataset, split)
+                    relatives += self._relatives(dataset, source).among(tested, learned)
+            seen[split] = {video.id for video in relatives}
+        return seen
+
+
+def _review_observed_views(settings: Dataset, listing: Listing) -> None:
+    from cocon.own.partners.review import describe_pairing, doubts_about_pairing  # it loads all readers
+
+    for name in settings.observed:
+        for line in describe_pairing(name, settings, listing):
+            report(log, printable(line))
+        for doubt in doubts_about_pairing(name, settings, listing):
+            log.warning("%s", printable(doubt))

@@ -1,0 +1,33 @@
+"""The moments of a run at which it can follow files that change between runs."""
+
+from typing import Any
+
+from cocon.wiring.reruns import Reruns
+from cocon.workflow.checks.locks import RunLocks
+from cocon.workflow.project import Project
+
+
+class Follower:
+    """Follows the files of a ``project`` in one run of Snakemake's ``workflow``.
+
+    Those of a public data set never change, so these methods do nothing. They stand in the order of calls.
+    """
+
+    def __init__(self, workflow: Any, project: Project, reruns: Reruns, locks: RunLocks) -> None:
+        self._workflow = workflow
+        self._project = project
+        self._config = project.config
+        self._reruns = reruns
+        self._locks = locks
+
+    def check(self) -> None:
+        """Stop at changes of the files that are seldom meant."""
+
+    def after_planning(self, *, is_real_run: bool) -> None:
+        """Say what follows from the changes."""
+
+    def before_jobs(self) -> None:
+        """Prepare the jobs that are about to run."""
+
+    def save(self) -> None:
+        """Store what the next run needs to tell the changes."""
