@@ -97,10 +97,7 @@ def find_copies(
         return
     if sketches is None:
         sketches = {video: sketch(frames) for side in (queries, gallery) for video, frames in side.items()}
-    nearest = _candidates(list(queries), list(gallery), sketches)
-    if len(queries) >= _MANY:
-        nearest = progress_of(nearest, len(queries), COMPARING)
-    for video, candidates in nearest:
+    for video, candidates in candidates_of(list(queries), list(gallery), sketches):
         for other, is_mirrored in candidates:
             query_THW = queries[video][..., ::-1] if is_mirrored else queries[video]
             score = similarity(query_THW, gallery[other], exact_from=COPY_SIMILARITY)
@@ -108,10 +105,17 @@ def find_copies(
                 yield video, other, score
 
 
-def _candidates(
+def candidates_of(
     query_ids: Sequence[str], gallery_ids: Sequence[str], sketches: Mapping[str, np.ndarray]
 ) -> Iterator[tuple[str, list[tuple[str, bool]]]]:
-    """Yield each query with the videos whose sketches are like its own, and whether they mirror it."""
+    """Yield each query with the few videos whose sketches are like its own, and whether they mirror it."""
+    nearest = _nearest(query_ids, gallery_ids, sketches)
+    return progress_of(nearest, len(query_ids), COMPARING) if len(query_ids) >= _MANY else nearest
+
+
+def _nearest(
+    query_ids: Sequence[str], gallery_ids: Sequence[str], sketches: Mapping[str, np.ndarray]
+) -> Iterator[tuple[str, list[tuple[str, bool]]]]:
     gallery_GD = np.stack([sketches[video].ravel() for video in gallery_ids])
     count = min(_CANDIDATES + 1, len(gallery_ids))  # one may be the query itself
     for start in range(0, len(query_ids), _QUERIES_AT_ONCE):
@@ -173,6 +177,11 @@ def _aligned_similarity(a_THW: np.ndarray, b_THW: np.ndarray, exact_from: float)
         return of_motion
     textures = [texture_of(x[:: max(1, len(x) // SKETCH_FRAMES)]) for x in details]
     return min(of_motion, _correlation(textures[0], textures[1], 1e-6))
+
+
+def has_motion(signature_THW: np.ndarray) -> bool:
+    """Return whether the details of a signature move, so that they can tell it from others of its scene."""
+    return bool(details_of(signature_THW.astype(np.float32)).var(0).mean() > _STILL)
 
 
 def details_of(x_THW: np.ndarray) -> np.ndarray:

@@ -21,6 +21,8 @@ from cocon.datasets.copies import (
 
 _MOTION = 48  # projections of each frame
 _TEXTURE = 128  # projections of the mean of the frames
+#: The numbers in a digest: the step between its frames, and all projections.
+DIGEST_LENGTH = 1 + SKETCH_FRAMES * _MOTION + _TEXTURE
 #: The frames of a trimmed copy lie between those of its original.
 _BETWEEN = (0.0, 0.25, 0.5, 0.75)
 #: Grey levels: less motion than this is the noise of compression, which tells no two videos apart.

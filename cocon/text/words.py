@@ -69,3 +69,10 @@ def joined_clauses(*clauses: str) -> str:
 def clauses_of(text: str) -> list[str]:
     """Return the clauses that :func:`joined_clauses` has joined."""
     return list(filter(None, text.split("; ")))
+
+
+def natural_key(name: str) -> tuple[list[tuple[int, str]], str]:
+    """Return a sort key that puts clip10 after clip9."""
+    parts = [part for part in re.split(r"(\d+)", name) if part]
+    key = [(int(part), "") if part.isdecimal() else (0, part) for part in parts]
+    return key, name

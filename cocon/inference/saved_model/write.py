@@ -52,7 +52,7 @@ from cocon.inference.saved_model.learned import Learned, digests_of
 from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.saved_model.onnx_files import needed_to_predict
 from cocon.inference.views.extraction import Machine
-from cocon.own.partners.observed import partner_paths
+from cocon.own.partners.observed import partner_files
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import ENSEMBLE, PHOTOGRAPH, SECOND_VIDEO, by_origin
 from cocon.shards import ShardSet
@@ -343,7 +343,7 @@ def _learned(
         clips = dict.fromkeys(video.id for video in (*examples.labelled, *pseudo_labelled, *pretrained))
         learned.digests = digests_of(photographs, list(clips)[:_MOST_DIGESTS])
     if dataset:
-        partners = partner_paths(dataset, videos)
+        partners = partner_files(dataset, videos)
         seen = {video.path for video in (*examples.labelled, *pseudo_labelled, *pretrained)}
         learned.partners = Learned.of([(file, None) for path in seen for file in partners.get(path, ())], {})
     return learned

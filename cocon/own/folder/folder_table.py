@@ -2,9 +2,8 @@
 
 import math
 import os
-import re
-from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import compress
 from pathlib import Path, PurePosixPath
@@ -18,18 +17,14 @@ from cocon.files import write_csv
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, video_id, videos_below
 from cocon.own.folder.levels import FolderLevels, Place, groups_in_paths
-from cocon.own.split.grouping import joined_groups, with_whole_groups
-from cocon.own.split.held_out import groups_to_hold_out
+from cocon.own.split.dealing import deal_label_sets, on_both_sides
+from cocon.own.split.grouping import Clip, Known
+from cocon.own.split.steps import deal_anew, deal_by_names, split_clips
 from cocon.own.tables.columns import COLUMNS, EMPTY, rows_of
 from cocon.own.tables.split_column import dividing_roles
 from cocon.signals.recordings import signal_at, signals_below
 from cocon.text.tables import open_table
-
-_DIGITS = re.compile(r"(\d+)")
-#: One group in this many is tested.
-TEST_ONE_IN = 4
-#: Comparing the content of more videos would take too much time and memory.
-MAX_COMPARED = 20_000
+from cocon.text.words import natural_key
 
 
 @dataclass(frozen=True)
@@ -156,7 +151,7 @@ class FolderTable:
 
 
 def table_from_folder(
-    folder: Path, *, by_content: bool = False, settings: FolderDataset | None = None
+    folder: Path, *, is_written: bool = False, settings: FolderDataset | None = None
 ) -> FolderTable:
     """Find the videos below a folder, and derive their classes, roles and groups from their paths.
 
@@ -168,17 +163,15 @@ def table_from_folder(
     - The group is the folder below the class (anna in ``walking/anna/a.mp4``, across classes), or else
       ``g01`` in a name like ``v_walking_g01_c02.avi``, or else the video itself. Unless folders give the
       split, the groups that :mod:`belong together <cocon.own.split.grouping>` are joined.
-    - If no folder has labelled videos to test, the last quarter of the groups by name is tested, since clips
-      of one recording mostly have neighbouring names. A class that only the division of a group would
-      give training and test videos is not tested.
+    - If no folder has labelled videos to test, a quarter of the groups is tested. A class that only the
+      division of a group would give training and test videos is not tested.
 
     Hidden files and folders are left out, and links are followed.
 
     Args:
         folder: the folder of videos.
-        by_content: compare the names and a few frames of each video, to keep copies and clips of one
-            recording together (:mod:`cocon.own.split.recordings`). Otherwise a class with a single group
-            loses its label.
+        is_written: whether the table is written, and so keeps its split. The test groups are then chosen by
+            their scenes, and a class with a single group keeps its label.
         settings: the data set, if it may have other modalities.
 
     Raises:
@@ -194,11 +187,11 @@ def table_from_folder(
             "put them into a folder per class: walking/a.mp4, or numbered images as walking/a/001.jpg",
         )
     places = FolderLevels.of(videos).places(videos)
-    if by_content:  # the reader of the written table would take these for empty cells
+    if is_written:  # the reader of the written table would take these for empty cells
         places = [place._replace(label="") if place.label in EMPTY else place for place in places]
     if len({place.label for place in places} - {""}) < 2:
         places = [place._replace(label="") for place in places]
-    table = _table_of_places(folder, videos, places, settings, by_content=by_content)
+    table = _table_of_places(folder, videos, places, settings, is_written=is_written)
     return replace(table, left_out=tuple(left_out))
 
 
@@ -218,7 +211,7 @@ def _table_of_places(
     places: Sequence[Place],
     settings: FolderDataset | None,
     *,
-    by_content: bool,
+    is_written: bool,
 ) -> FolderTable:
     """Build the table from what the folders say, and choose the roles that they leave open."""
     is_undecided = [place.role is None for place in places]
@@ -242,13 +235,14 @@ def _table_of_places(
                 for place, group in zip(places, groups, strict=True)
             ]
     else:
-        clips = [
-            Video(own_id, folder / video, label, group, {})
-            for own_id, video, label, group in zip(video_ids, videos, labels, groups, strict=True)
+        alone = [
+            Video(own_id, folder / video, label, own_id, {})
+            for own_id, video, label in zip(video_ids, videos, labels, strict=True)
         ]
-        groups, split = _groups_and_roles(settings, clips, is_written=by_content)
-    compared = by_content and not are_split
-    table = _build_table(folder, videos, labels, groups, split, by_content=compared, rare_classes=by_content)
+        clips = clips_in_paths(settings, alone, [place.group for place in places])
+        groups, split = _groups_and_roles(settings, clips, is_written=is_written)
+    table = _build_table(folder, videos, labels, groups, split, rare_classes=is_written)
+    table = replace(table, compared=not are_split)
     rows = sorted([*table.rows, *set_aside], key=lambda row: natural_key(row.video))
     return replace(table, rows=tuple(rows), split_by_folders=are_split)
 
@@ -261,7 +255,7 @@ def common_folder(videos: Sequence[Video]) -> Path:
 def table_from_videos(
     videos: Sequence[Video], *, multi_label: bool = False, settings: FolderDataset | None = None
 ) -> FolderTable:
-    """Split videos that have their labels, as :func:`table_from_folder` splits a folder by content.
+    """Split videos that have their labels, as :func:`table_from_folder` splits a folder for a new table.
 
     Args:
         videos: the videos in any order. A ``group`` that is empty or equals the id is ignored. Where their
@@ -288,15 +282,14 @@ def table_from_videos(
     groups = [name or own_id for name, own_id in zip(names, video_ids, strict=True)]
     split = given_roles = dividing_roles(videos)
     if not given_roles:
-        clips = [
-            Video(own_id, folder / file, label, group, {})
-            for own_id, file, label, group in zip(video_ids, files, labels, groups, strict=True)
+        alone = [
+            Video(own_id, folder / file, label, own_id, {}, span=video.span)
+            for own_id, file, label, video in zip(video_ids, files, labels, videos, strict=True)
         ]
+        clips = _named_clips(alone, names, Known.GIVEN if any(given) else Known.IN_PATH)
         groups, split = _groups_and_roles(settings, clips, is_written=True)
-    # Ranges of one file would look like copies of each other.
-    are_whole_files = not any(video.span for video in videos)
-    by_content = are_whole_files and not given_roles
-    table = _build_table(folder, files, labels, groups, split, by_content=by_content, rare_classes=True)
+    table = _build_table(folder, files, labels, groups, split, rare_classes=True)
+    table = replace(table, compared=not given_roles)
     if multi_label:
         roles = given_roles or deal_label_sets([row.group for row in table.rows], cells)
         dealt = (replace(row, split=role) for row, role in zip(table.rows, roles, strict=True))
@@ -315,17 +308,13 @@ def _build_table(
     groups: list[str],
     split: list[str],
     *,
-    by_content: bool,
     rare_classes: bool,
 ) -> FolderTable:
-    """Build the table from a split by names, which ``by_content`` replaces.
+    """Build the table of some videos with their groups and roles.
 
     A class that cannot be tested keeps its label and is learned, if it has several groups or with
     ``rare_classes``.
     """
-    by_content = by_content and any(labels) and len(videos) <= MAX_COMPARED
-    if by_content:
-        groups, split = _split_by_content([folder / video for video in videos], labels, groups)
     untested = set(filter(None, labels)) - on_both_sides(labels, split)
     trained = {
         (label, group) for label, group, role in zip(labels, groups, split, strict=True) if role == TRAIN
@@ -341,9 +330,30 @@ def _build_table(
         split_by_folders=False,
         every_video_alone=len(set(groups)) == len(videos),
         without_test=tuple(sorted(untested)),
-        compared=by_content,
         are_signals=any(signal_at(folder / video) for video in videos[:1]),
     )
+
+
+def clips_in_paths(
+    settings: FolderDataset | None, videos: Sequence[Video], groups: Sequence[str]
+) -> list[Clip]:
+    """Return some videos with the groups that their paths name; "" stands for none.
+
+    In folds, these count like the groups of a table, so that each person can be left out.
+    """
+    return _named_clips(videos, groups, Known.GIVEN if settings and settings.folds else Known.IN_PATH)
+
+
+def _named_clips(videos: Sequence[Video], groups: Sequence[str], known: Known) -> list[Clip]:
+    pairs = zip(videos, groups, strict=True)
+    return [Clip(replace(video, group=group), known) if group else Clip(video) for video, group in pairs]
+
+
+def _groups_and_roles(
+    settings: FolderDataset | None, clips: Sequence[Clip], *, is_written: bool
+) -> tuple[list[str], list[str]]:
+    videos = split_clips(settings, clips, deal_anew if is_written else deal_by_names)
+    return [video.group for video in videos], [video.splits["1"] for video in videos]
 
 
 def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
@@ -357,111 +367,3 @@ def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
     if not (count and settings.table):
         return ""
     return f"{settings.table} lacks {count:,} videos of {settings.videos}: add rows to use them"
-
-
-def _split_by_content(
-    paths: Sequence[Path], labels: Sequence[str], groups: list[str]
-) -> tuple[list[str], list[str]]:
-    """Return groups and roles by content. A group stays whole even if a class then goes untested."""
-    from cocon.own.split.recordings import split_by_recordings  # it loads NumPy, OpenCV and PyAV
-
-    firsts, tested = split_by_recordings(paths, labels, groups, 1 / TEST_ONE_IN)
-    joined = [groups[first] for first in firsts]
-    by_scenes = [TEST if video in tested else TRAIN for video in range(len(paths))]
-    by_names = deal_splits(joined, labels)
-    return joined, max(by_scenes, by_names, key=lambda roles: len(on_both_sides(labels, roles)))
-
-
-def _groups_and_roles(
-    settings: FolderDataset | None, clips: Sequence[Video], *, is_written: bool
-) -> tuple[list[str], list[str]]:
-    """Return the group and the role of each clip. A table that ``is_written`` shows the joined groups."""
-    labels = [clip.label for clip in clips]
-
-    def deal(dealt: Sequence[Video], _: bool) -> list[Video]:
-        roles = deal_splits([clip.group for clip in dealt], labels)
-        return [replace(clip, splits={"1": role}) for clip, role in zip(dealt, roles, strict=True)]
-
-    if is_written:
-        groups = joined_groups(settings, clips)
-        return groups, deal_splits(groups, labels)
-    clips = with_whole_groups(settings, clips, deal)
-    return [clip.group for clip in clips], [clip.splits["1"] for clip in clips]
-
-
-def deal_splits(groups: Sequence[str], labels: Sequence[str], *, spare_rare: bool = False) -> list[str]:
-    """Return a role for each video. The last quarter of each class's groups is tested, but never all.
-
-    A video without a label in a tested group has no role. With ``spare_rare``, a class passes over the groups
-    that would leave another one less than half of its own to train on, unless it has no test group otherwise.
-    """
-    classes_by_group: dict[str, set[str]] = defaultdict(set)
-    groups_by_class: dict[str, list[str]] = defaultdict(list)
-    for group, label in zip(groups, labels, strict=True):
-        if label and label not in classes_by_group[group]:
-            classes_by_group[group].add(label)
-            groups_by_class[label].append(group)
-    training_groups = {label: len(names) for label, names in groups_by_class.items()}
-    tested: set[str] = set()
-
-    def test_more(label: str, wanted: int, kept_share: float) -> None:
-        """Test up to ``wanted`` groups of a class, as long as every class keeps a share of its groups."""
-        names = sorted(groups_by_class[label], key=natural_key, reverse=True)
-        for name in names:
-            if len(names) - training_groups[label] >= wanted:
-                break
-            needed = {
-                other: max(1, kept_share * len(groups_by_class[other])) for other in classes_by_group[name]
-            }
-            if name not in tested and all(training_groups[other] - 1 >= needed[other] for other in needed):
-                tested.add(name)
-                for other in needed:
-                    training_groups[other] -= 1
-
-    # The class with the fewest groups has the least choice.
-    for label in sorted(groups_by_class, key=lambda label: (training_groups[label], label)):
-        test_more(label, round(len(groups_by_class[label]) / TEST_ONE_IN), 0.5 if spare_rare else 0)
-        test_more(label, 1, 0)
-    return _roles(groups, labels, tested)
-
-
-def deal_label_sets(
-    groups: Sequence[str], cells: Sequence[str], tested: Collection[str] = (), trained: Collection[str] = ()
-) -> list[str]:
-    """Return a role for each video that may have several labels. A quarter of the labelled groups is tested.
-
-    Args:
-        groups: the group of each video.
-        cells: its labels, as in a manifest.
-        tested: groups that are tested in any case.
-        trained: groups that never are.
-    """
-    labels_by_group: dict[str, set[str]] = defaultdict(set)
-    for group, cell in zip(groups, cells, strict=True):
-        if cell:
-            labels_by_group[group].update(labels_in(cell) or [cell])
-    last_first = {group: labels_by_group[group] for group in sorted(labels_by_group, key=natural_key)[::-1]}
-    return _roles(groups, cells, {*tested, *groups_to_hold_out(last_first, TEST_ONE_IN, tested, trained)})
-
-
-def _roles(groups: Sequence[str], labels: Sequence[str], tested: Collection[str]) -> list[str]:
-    roles = []
-    for group, label in zip(groups, labels, strict=True):
-        if group in tested:
-            roles.append(TEST if label else UNUSED)
-        else:
-            roles.append(TRAIN)
-    return roles
-
-
-def on_both_sides(labels: Sequence[str], split: Sequence[str]) -> set[str]:
-    """Return the classes that have both training and test videos."""
-    pairs = set(zip(labels, split, strict=True))
-    return {label for label, role in pairs if label and role == TRAIN and (label, TEST) in pairs}
-
-
-def natural_key(name: str) -> tuple[list[tuple[int, str]], str]:
-    """Return a sort key that puts clip10 after clip9."""
-    parts = [part for part in _DIGITS.split(name) if part]
-    key = [(int(part), "") if part.isdecimal() else (0, part) for part in parts]
-    return key, name

@@ -8,6 +8,7 @@ It is a merge of three sides: the folders, the table, and the :mod:`known clips
 * A :mod:`new clip <cocon.own.folder.new_clips>` gets a row. A deleted clip loses its row, and gets it back
   if it returns.
 * A layout that is undone gives its clips their labels, groups and held-out splits back.
+* Clips that are named after one recording get one group. If no clip is tested, all are split anew.
 * A :mod:`group <cocon.own.split.grouping>` that has come to lie on both sides goes to one, unless the folders
   or the user have chosen the split of any of its clips.
 * Otherwise a test clip is trained on only after the user has moved it into a training folder, or edited its
@@ -30,7 +31,7 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
 from cocon.own.folder.class_names import ClassNames, Labelled, renamed_classes
-from cocon.own.folder.folder_table import clips_below, natural_key
+from cocon.own.folder.folder_table import clips_below
 from cocon.own.folder.known_clips import (
     KnownClip,
     KnownClips,
@@ -47,10 +48,11 @@ from cocon.own.folder.new_clips import (
     place_new_clips,
 )
 from cocon.own.labels.cells import manifest_cells
-from cocon.own.split.grouping import joined_groups
+from cocon.own.split.contents import Contents
+from cocon.own.split.grouping import find_groups, joined_groups
 from cocon.own.tables.columns import EMPTY, Row, column_of_persons, split_number
 from cocon.text.decoding import from_windows_1252
-from cocon.text.words import counted, listed
+from cocon.text.words import counted, listed, natural_key
 
 
 @dataclass(frozen=True)
@@ -139,7 +141,7 @@ class _Clip:
             return SplitClip(self.file, self.place, "", role, self.group)
         _, cells = self.rows[0]
         group = cells.get("group") or self.group
-        return SplitClip(self.file, self.place, cells["label"], role_in(cells), group)
+        return SplitClip(self.file, self.place, cells["label"], role_in(cells), group, group != self.group)
 
 
 def is_followed(settings: Dataset) -> bool:
@@ -376,14 +378,17 @@ class _Merge:
             if (clip.known.place.group, clip.place.group) not in renamed_parts:
                 self._update_group(clip, named_group(clip.place, groups_by_name), classes)
 
+        if self._has_one_split and not has_first_classes and _have_no_test(known, gone):
+            new += [clip for clip in known if clip.rows]
         new_paths = {clip.file.video for clip in new}
         settled = [clip.as_split_clip() for clip in clips if clip.file.video not in new_paths]
         new.sort(key=lambda clip: natural_key(clip.file.video))
         unplaced = [SplitClip(clip.file, clip.place, names.of_folder(clip.place.label)) for clip in new]
         absent = [_as_absent(clip) for clip in gone]
-        placed = place_new_clips(self._folder, unplaced, settled, absent) if new else []
+        placed = place_new_clips(self._settings, unplaced, settled, absent) if new else []
         for clip, assigned in zip(new, placed, strict=True):
             self._assign(clip, assigned)
+        self._join_recordings([clip for clip in clips if clip.rows])
         if self._has_one_split:
             self._unite_groups([clip for clip in clips if clip.rows], new_paths)
 
@@ -441,6 +446,19 @@ class _Merge:
             f"{clip.file.video} keeps the {column} '{cell}' that you have written into {self._table}, "
             "although its folder says otherwise"
         )
+
+    def _join_recordings(self, clips: Sequence[_Clip]) -> None:
+        """Give one group to the clips of each recording, in the cells that the user has not edited."""
+        if any(clip.place.role == TEST for clip in clips):
+            return
+        settled = [clip.as_split_clip().as_clip(self._folder, is_settled=True) for clip in clips]
+        groups = find_groups(settled, Contents(self._settings, [clip.video for clip in settled]))
+        for clip, before, group in zip(clips, settled, groups, strict=True):
+            if group != before.video.group:
+                for _, cells in clip.rows:
+                    if cells.get("group") == clip.group:
+                        cells["group"] = group
+                clip.group = group
 
     def _unite_groups(self, clips: Sequence[_Clip], new_paths: Collection[str]) -> None:
         """Give one side to each group that only CoCon's own split divides."""
@@ -501,7 +519,7 @@ class _Merge:
             own_names = {"folder": clip.place.group if group == clip.group else ""}
             own_names["person"] = cells[persons] if persons else ""
             names.append([(kind, name) for kind, name in own_names.items() if name])
-        return joined_groups(self._settings, videos, names)
+        return joined_groups(videos, Contents(self._settings, videos), names)
 
     def _assign(self, clip: _Clip, assigned: SplitClip) -> None:
         """Write the label, the split and the group of a new clip into its row."""
@@ -522,6 +540,13 @@ class _Merge:
 
     def _new_row(self, file: SeenFile, cells: dict[str, str]) -> Row:
         return f"{self._table}, the new row of {file.video}", cells
+
+
+def _have_no_test(clips: Sequence[_Clip], gone: Sequence[KnownClip]) -> bool:
+    """Return whether CoCon's own groups have left the classes no test, so that all may be chosen again."""
+    if len({clip.place.label for clip in clips} - {""}) < 2 or any(clip.is_tested for clip in gone):
+        return False
+    return all(clip.roles == {TRAIN} and clip.has_dealt_split and clip.has_kept_group for clip in clips)
 
 
 def _side_of(clips: Sequence[_Clip], new_paths: Collection[str]) -> str:

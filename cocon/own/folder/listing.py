@@ -8,34 +8,32 @@ folders say what a video shows.
 import contextlib
 import logging
 import os
-from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
 from functools import partial
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.known.ledger import knows_its_files
-from cocon.datasets.label_sets import rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.pairing import pair_files
-from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
+from cocon.datasets.unlabelled import uses_unlabelled
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, videos_below
-from cocon.own.folder.folder_table import deal_splits, on_both_sides, table_from_folder
+from cocon.own.folder.folder_table import clips_in_paths, table_from_folder
 from cocon.own.folder.following import FollowedTable, follow_folders, is_followed
 from cocon.own.folder.levels import groups_in_paths
 from cocon.own.folder.paths import path_below, place_of
 from cocon.own.folder.unlisted import with_unlabelled
-from cocon.own.known.kept import with_kept_split, with_kept_split_of_sets
 from cocon.own.labels.files import completed_names, has_file
 from cocon.own.labels.for_training import TrainingReader
 from cocon.own.labels.observers import observer_column
 from cocon.own.labels.rows import check_one_label, merge_repeated, spell_alike
 from cocon.own.labels.table import need_videos_and_labels
 from cocon.own.partners.cameras import without_other_media
-from cocon.own.split.grouping import with_whole_groups
+from cocon.own.split.contents import Contents
+from cocon.own.split.folds import UNASSIGNED
+from cocon.own.split.grouping import Clip, Known
+from cocon.own.split.steps import deal_as_configured, grouped_videos, split_clips
 from cocon.own.tables.columns import (
     ACCEPTED_AT,
     ACCEPTED_LABEL,
@@ -51,11 +49,10 @@ from cocon.own.tables.split_column import name_flagged_split, role_in_cell
 from cocon.own.tables.time_columns import RangeColumns, range_columns
 from cocon.signals.recordings import recording_id, signal_at, signals_below
 from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
+from cocon.text.terminal import printable
+from cocon.text.words import counted, listed
 
 log = logging.getLogger(__name__)
-
-#: The temporary role of a video with an empty split cell, until it is assigned to a fold.
-_UNASSIGNED = "divided"
 
 
 def list_videos(settings: FolderDataset) -> list[Video]:
@@ -93,14 +90,51 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         videos = merge_repeated(videos)
     elif settings.table:
         check_one_label(videos, literal=settings.literal_labels)
-    if split_columns["1"] in columns and not settings.folds:
+    is_split = split_columns["1"] in columns and not settings.folds
+    if is_split and not _awaits_groups(settings, columns, videos):
         return videos
-    if "group" in columns:
-        return with_dealt_roles(settings, videos, grouped=True)
+    clips = _as_clips(settings, videos, {where for where, row in rows if row.get("group")})
+    if not is_split:
+        return split_clips(settings, clips, partial(deal_as_configured, settings))
+    grouped = grouped_videos(settings, clips, Contents(settings, videos))
+    return _with_whole_recordings(settings, clips, grouped)
+
+
+def _awaits_groups(settings: FolderDataset, columns: Sequence[str], videos: Sequence[Video]) -> bool:
+    """Return whether the test clips of a table with a split are drawn by CoCon, in rounds of labelling."""
+    has_test = any(TEST in video.splits.values() for video in videos)
+    return uses_unlabelled(settings) and not is_followed(settings) and (PROJECT in columns or not has_test)
+
+
+def _as_clips(settings: FolderDataset, videos: Sequence[Video], with_group: Collection[str]) -> list[Clip]:
+    """Return what the table says about the groups or else the paths, given the rows that have a group."""
+    if with_group:
+        return [Clip(video, Known.GIVEN if video.origin in with_group else Known.NOTHING) for video in videos]
     paths = [PurePosixPath(video.path.as_posix()) for video in videos]
-    groups = groups_in_paths(paths, (video.label for video in videos))
-    videos = [replace(video, group=group or video.group) for video, group in zip(videos, groups, strict=True)]
-    return with_dealt_roles(settings, videos, grouped=any(groups))
+    return clips_in_paths(settings, videos, groups_in_paths(paths, (video.label for video in videos)))
+
+
+def _with_whole_recordings(
+    settings: FolderDataset, clips: Sequence[Clip], videos: list[Video]
+) -> list[Video]:
+    """Learn from the test clips that were drawn from a labelled recording before its clips were grouped."""
+    learned = {video.group for video in videos if video.label and video.splits.get("1") == TRAIN}
+    seen = [
+        video
+        for clip, video in zip(clips, videos, strict=True)
+        if video.splits == {"1": TEST} and video.group in learned and Known.GIVEN not in clip.known
+    ]
+    for video in seen:
+        video.splits = {"1": TRAIN}
+    if seen:
+        log.warning(
+            "%s: %s trained on, and not tested, since other clips of the same recording are: %s. "
+            "If they are unrelated, say so in a column 'group'",
+            settings.table,
+            counted(len(seen), "clip") + (" is" if len(seen) == 1 else " are"),
+            printable(listed((video.id for video in seen), 3)),
+        )
+    return videos
 
 
 def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:
@@ -153,29 +187,6 @@ def _with_completed_names(settings: FolderDataset, rows: list[Row]) -> list[Row]
     missing = [name for name in incomplete if not has_file(folder, name)]
     completed = completed_names(missing, folder)
     return [(where, row | {"video": completed.get(row["video"], row["video"])}) for where, row in rows]
-
-
-def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
-    """Assign roles to videos whose table has no splits: in folds, or with a quarter for testing.
-
-    Args:
-        settings: the data set's section of the configuration.
-        videos: its videos.
-        grouped: whether the table or the paths name groups.
-
-    Raises:
-        DatasetError: they cannot be divided into the folds.
-    """
-
-    def deal(dealt: Sequence[Video], are_joined: bool) -> list[Video]:
-        has_groups = grouped or are_joined
-        if settings.folds:
-            return _with_folds(settings, dealt, grouped or any(video.span for video in dealt))
-        if settings.is_multi_label:
-            return with_kept_split_of_sets(settings, dealt, has_groups)
-        return with_kept_split(settings, dealt) or _with_auto_split(settings, dealt, has_groups)
-
-    return with_whole_groups(settings, videos, deal)
 
 
 def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row], RangeColumns | None]:
@@ -322,7 +333,7 @@ def video_of(
     roles = {}
     for split, column in column_of.items():
         if not (cell := row.get(column)):
-            roles[split] = _UNASSIGNED if settings.folds else UNUSED
+            roles[split] = UNASSIGNED if settings.folds else UNUSED
         else:
             roles[split] = role_in_cell(cell, where)
     if TEST in roles.values() and settings.folds:
@@ -349,67 +360,3 @@ def _columns_of_views(settings: FolderDataset, columns: Collection[str]) -> list
         return []
     known = [SECOND_VIDEO_COLUMN, *(f"{view}_offset" for view in settings.observed)]
     return [column for column in known if column in columns]
-
-
-def _with_auto_split(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
-    """Return the videos with roles chosen by :func:`~cocon.own.folder.folder_table.deal_splits`.
-
-    Where no groups are given and too few recordings show every class, the last ranges of each are tested.
-    """
-    labels = [video.label for video in videos]
-    # Any other split is dealt anew by every run, so another way of dealing would change its results.
-    is_kept = knows_its_files(settings) and not settings.untrimmed and not any(video.span for video in videos)
-    roles = deal_splits([video.group for video in videos], labels, spare_rare=is_kept)
-    if not grouped and on_both_sides(labels, roles) != set(filter(None, labels)):
-        roles = deal_splits([video.id for video in videos], labels)
-    return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]
-
-
-def _with_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
-    """Return the videos with a role in each fold.
-
-    A video with an empty split cell is tested in the fold of its group, and trained on in all others. The
-    other videos of that group are left out of the fold, and so is a class that it would leave nothing of.
-    """
-    assert settings.folds is not None
-    source = settings.table or f"the table of {settings.videos}"
-    if settings.folds == LEAVE_ONE_GROUP_OUT and not grouped:
-        raise DatasetError(
-            f"{source} has no column 'group', and the dataset has 'folds: {LEAVE_ONE_GROUP_OUT}'",
-            "add the column, or give a number of folds: without it every video is a group of its own",
-        )
-    tested = [video for video in videos if video.label and video.splits["1"] == _UNASSIGNED]
-    if not tested:
-        raise DatasetError(
-            f"{source} has no video with a label to divide into folds",
-            "give videos a label and leave their cell in the column 'split' empty, or leave out the folds",
-        )
-    strata = [video.label for video in videos]
-    is_single_label = not (settings.is_multi_label or settings.untrimmed)
-    if settings.is_multi_label:
-        strata = rarest_labels(strata)
-    stratum_of = {video.id: stratum for video, stratum in zip(videos, strata, strict=True)}
-    fold_by_group = folds_of([(video.group, stratum_of[video.id]) for video in tested], settings.folds)
-    untested = _classes_of_one_fold(videos, fold_by_group) if is_single_label else set()
-    testing = {fold_by_group[video.group] for video in tested if video.label not in untested}
-    folds = {fold: str(number) for number, fold in enumerate(sorted(testing, key=int), start=1)}
-
-    def role(video: Video, fold: str) -> str:
-        fixed = video.splits["1"]
-        if fixed not in (_UNASSIGNED, TRAIN):
-            return fixed
-        if fold_by_group.get(video.group) != fold:
-            return TRAIN
-        return TEST if fixed == _UNASSIGNED and video.label and video.label not in untested else UNUSED
-
-    return [replace(video, splits={folds[fold]: role(video, fold) for fold in folds}) for video in videos]
-
-
-def _classes_of_one_fold(videos: Sequence[Video], fold_by_group: Mapping[str, str]) -> set[str]:
-    """Return the classes whose groups are all in one fold, if two others are left to test."""
-    folds_by_class = defaultdict(set)
-    for video in videos:
-        if video.label and video.splits["1"] in (_UNASSIGNED, TRAIN):
-            folds_by_class[video.label].add(fold_by_group.get(video.group))
-    rare = {label for label, folds in folds_by_class.items() if len(folds) == 1}
-    return rare if len(folds_by_class) - len(rare) >= 2 else set()

@@ -1,17 +1,21 @@
 """Gives the new clips of a folder their groups and splits as a first run does, and changes no other."""
 
 import math
+import os
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
-from functools import lru_cache
 from pathlib import Path, PurePosixPath
 
+from cocon.config.schema import FolderDataset
 from cocon.datasets.known.recognition import SeenFile
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.files.videos import video_id
-from cocon.own.folder.folder_table import MAX_COMPARED, TEST_ONE_IN, natural_key
 from cocon.own.folder.levels import Place
+from cocon.own.split.contents import Contents
+from cocon.own.split.dealing import TEST_ONE_IN, groups_unlike_the_others
+from cocon.own.split.grouping import Clip, Known, find_groups
+from cocon.text.words import natural_key
 
 
 @dataclass(frozen=True)
@@ -24,6 +28,7 @@ class SplitClip:
         label: its class, or "".
         role: "train", "test", "validation", or "" if it is not used.
         group: its group.
+        has_given_group: whether the user has written that group.
     """
 
     file: SeenFile
@@ -31,29 +36,39 @@ class SplitClip:
     label: str
     role: str = TRAIN
     group: str = ""
+    has_given_group: bool = False
+
+    def as_clip(self, folder: Path, *, is_settled: bool) -> Clip:
+        """Return it for the grouping, given the folder of the clips."""
+        path = self.file.video
+        video = Video(path, os.path.join(folder, path), self.label, self.group or path, {})
+        known = Known.GIVEN if self.has_given_group else Known.NOTHING
+        if self.place.group:
+            known |= Known.IN_PATH
+        return Clip(video, known | Known.SETTLED, video.group) if is_settled else Clip(video, known)
 
 
 def place_new_clips(
-    folder: Path, new: Sequence[SplitClip], settled: Sequence[SplitClip], gone: Sequence[SplitClip]
+    settings: FolderDataset, new: Sequence[SplitClip], settled: Sequence[SplitClip], gone: Sequence[SplitClip]
 ) -> list[SplitClip]:
     """Return the new clips with their groups and roles.
 
-    A clip joins the group of its copy, the group that its path names, or that of the clips of its class that
-    show the same scene. Unless its folder names a role, it takes that of its group. Of the groups that are
+    A clip joins the group of its copy, the group that its path names, or that of its recording or its
+    scene. Unless its folder names a role, it takes that of its group. Of the groups that are
     new, about a quarter is tested.
 
     Args:
-        folder: the folder of the clips.
+        settings: their data set.
         new: the new clips with their labels, sorted by path.
         settled: the other clips of the folder.
         gone: the clips that have left it. They may return, so their groups keep their roles.
     """
     known = [*settled, *gone]
-    new = _with_named_groups(folder, new, known)
+    new = _with_named_groups(settings.videos, new, known)
     are_split_by_folders = any(clip.place.role == TEST for clip in (*new, *settled))
     preferred: Collection[str] = ()
     if not are_split_by_folders:
-        new, preferred = _joined_by_content(folder, new, settled, {clip.group for clip in known})
+        new, preferred = _joined_by_content(settings, new, settled, {clip.group for clip in known})
 
     role_by_group = _roles_of_groups(known)
     undecided = [clip for clip in new if clip.place.role is None and clip.group not in role_by_group]
@@ -119,40 +134,26 @@ def named_group(place: Place, groups_by_name: dict[tuple[str, ...], set[str]]) -
 
 
 def _joined_by_content(
-    folder: Path, new: Sequence[SplitClip], settled: Sequence[SplitClip], known_groups: Collection[str]
+    settings: FolderDataset,
+    new: Sequence[SplitClip],
+    settled: Sequence[SplitClip],
+    known_groups: Collection[str],
 ) -> tuple[list[SplitClip], set[str]]:
-    """Join each new group with those of the same recording or scene. Known groups are never joined.
-
-    Only the classes that have new clips are decoded: a scene gives away the label only within a class.
+    """Join each new group with those of the same recording or scene.
 
     Returns:
         The new clips, and the groups that resemble the others least and so are best to test.
     """
-    classes = {clip.label for clip in new if clip.group not in known_groups} - {""}
-    compared = [clip for clip in (*settled, *new) if clip.label in classes]
-    if not 1 < len(compared) <= MAX_COMPARED:
+    if all(clip.group in known_groups for clip in new):
         return list(new), set()
-    compared.sort(key=lambda clip: natural_key(clip.file.video))
-    scenes, tested = _compare(folder.absolute(), tuple(compared))
-    groups_by_scene: dict[int, Counter[str]] = defaultdict(Counter)
-    for clip, scene in zip(compared, scenes, strict=True):
-        groups_by_scene[scene][clip.group] += 1
-    joined: dict[str, str] = {}
-    for groups in groups_by_scene.values():
-        largest_known = [group for group, _ in groups.most_common() if group in known_groups]
-        target = next(iter(largest_known or groups))
-        joined |= {group: target for group in groups if group not in known_groups}
-    preferred = {joined.get(compared[number].group, "") for number in tested}
-    return [replace(clip, group=joined.get(clip.group, clip.group)) for clip in new], preferred
-
-
-@lru_cache(maxsize=1)  # a run lists its videos several times before it writes the table
-def _compare(folder: Path, clips: tuple[SplitClip, ...]) -> tuple[list[int], set[int]]:
-    from cocon.own.split.recordings import split_by_recordings  # it loads OpenCV and PyAV
-
-    paths = [folder / clip.file.video for clip in clips]
-    labels = [clip.label for clip in clips]
-    return split_by_recordings(paths, labels, [clip.group for clip in clips], 1 / TEST_ONE_IN)
+    clips = [
+        clip.as_clip(settings.videos, is_settled=clip.group in known_groups) for clip in (*new, *settled)
+    ]
+    contents = Contents(settings, [clip.video for clip in clips])
+    groups = find_groups(clips, contents)
+    videos = [replace(clip.video, group=group) for clip, group in zip(clips, groups, strict=True)]
+    preferred = groups_unlike_the_others(videos, contents.colours())
+    return [replace(clip, group=group) for clip, group in zip(new, groups, strict=False)], preferred
 
 
 def _roles_of_groups(clips: Iterable[SplitClip]) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""Lets known files keep a dealt split, where their new names would give them another."""
+"""Lets known files keep their groups and a dealt split, where their new names would give them another."""
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
@@ -9,9 +9,27 @@ from cocon.datasets.known.files import path_from
 from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.own.folder.folder_table import deal_label_sets
 from cocon.own.folder.levels import Place
 from cocon.own.folder.new_clips import SplitClip, groups_to_test
+from cocon.own.split.dealing import deal_label_sets
+from cocon.own.split.grouping import Clip, Known
+
+
+def with_former_groups(settings: FolderDataset, clips: Sequence[Clip]) -> list[Clip]:
+    """Mark the clips that an earlier run has had, and give them the groups that it has joined them to."""
+    known = read_known_files(settings)
+    recognised = known.at(settings.videos, (clip.video.path for clip in clips))
+    # Any other name was the user's, and has been taken back.
+    names = {name for file in (*known.last, *known.gone) for name in (file.id, file.first_id)}
+    names |= {clip.video.group for clip in clips}
+    marked = []
+    for clip in clips:
+        if file := recognised.get(clip.video.path):
+            has_new_folder = Known.IN_PATH in clip.known and file.id != clip.video.id
+            is_kept = file.use.group in names and not (Known.GIVEN in clip.known or has_new_folder)
+            clip = Clip(clip.video, clip.known | Known.SETTLED, file.use.group if is_kept else "")
+        marked.append(clip)
+    return marked
 
 
 def with_kept_split(settings: FolderDataset, videos: Sequence[Video]) -> list[Video] | None:
@@ -21,8 +39,6 @@ def with_kept_split(settings: FolderDataset, videos: Sequence[Video]) -> list[Vi
         The clips, or None if they have to be split anew: none was tested, a group has got clips of both
         sides, or a class would have none to train on.
     """
-    if settings.untrimmed or any(video.span for video in videos):
-        return None
     roles_by_group = _former_sides(settings, videos)
     if {TEST} not in roles_by_group.values() or {TRAIN, TEST} in roles_by_group.values():
         return None

@@ -15,7 +15,8 @@ from cocon.datasets.known.ledger import knows_its_files, read_known_files, read_
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.datasets.splits import sorted_by_hash
 from cocon.datasets.unlabelled import FEWEST_TESTED, uses_unlabelled
-from cocon.own.folder.folder_table import TEST_ONE_IN
+from cocon.own.split.contents import Contents
+from cocon.own.split.dealing import TEST_ONE_IN
 from cocon.own.split.grouping import joined_groups
 from cocon.shards.ranges import range_of
 from cocon.video import Footage
@@ -109,7 +110,7 @@ def _chosen(
     awaits_test: bool,
 ) -> set[str]:
     """Return the new files of the waiting groups and, while a test is awaited, of a quarter of new ones."""
-    groups = joined_groups(settings, rows)
+    groups = joined_groups(rows, Contents(settings, rows))
     pairs = [(whole_id(row), group) for row, group in zip(rows, groups, strict=True)]
     seen = {group for name, group in pairs if name not in new and name not in waiting}
     chosen = {group for name, group in pairs if name in waiting} - seen

@@ -85,12 +85,12 @@ def observed_files(
     return observed, partners
 
 
-def partner_paths(settings: Dataset, videos: Sequence[Video]) -> dict[Path, list[Path]]:
-    """Return the footage that each video has in other modalities, by its path.
+def partner_files(settings: Dataset, videos: Sequence[Video]) -> dict[Path, dict[Path, SignalFile | None]]:
+    """Return the footage that each video has in other modalities, by its path; None stands for a video.
 
     Empty files are left out. So are all if the pairing fails, which :func:`observed_files` reports.
     """
-    paths = defaultdict(list)
+    paths: dict[Path, dict[Path, SignalFile | None]] = defaultdict(dict)
     with suppress(DatasetError), with_own_files(settings):
         clips = list(videos)
         for name, folder in settings.second_cameras.items():
@@ -101,10 +101,10 @@ def partner_paths(settings: Dataset, videos: Sequence[Video]) -> dict[Path, list
             for clip, file in files.items():
                 if not _is_empty(file):
                     region = Region(*file.options.region) if file.options.region else None
-                    paths[path_by_id[clip]].append(Footage((file.path,), region).path)
+                    paths[path_by_id[clip]][Footage((file.path,), region).path] = file
         for second_videos in partners.second_videos.values():
             for path, second in second_videos.items():
-                paths[path].append(second)
+                paths[path][second] = None
     return dict(paths)
 
 

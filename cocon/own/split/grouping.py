@@ -1,85 +1,90 @@
 """Finds the clips that belong together, and so must be on one side of every split that CoCon chooses.
 
-A *family* is a file with its links and copies, and with all clips that share a file of another modality with
-any of them. Families whose clips name the same group, such as a person, are joined further.
+The evidence counts in this order: what the user has said, copies and shared files, the names of files, and
+scenes. Names and scenes are guesses, which never join two groups that the user has named.
 """
 
 import os
-from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
-from functools import cache
-from pathlib import Path
+from enum import Flag, auto
+from functools import partial
+from typing import NamedTuple
 
-from cocon.config.schema import Dataset, FolderDataset
-from cocon.datasets.identity import fingerprint_of
-from cocon.datasets.known.ledger import read_ledger
-from cocon.datasets.manifest import TEST, TRAIN, Video
-from cocon.files.absent_videos import is_absent
-from cocon.shards.format import FileState
-from cocon.video import Footage
-
-#: So many bytes tell most files of one size apart, which spares reading them.
-_GLIMPSE = 4096
-
-_Part = tuple[str, Hashable]
-"""A file, and the region of it that is used; None for all of it."""
+from cocon.config.schema import Dataset
+from cocon.datasets.manifest import Video
+from cocon.errors import DatasetError
+from cocon.files.absent_videos import measured
+from cocon.own.split.contents import Contents
+from cocon.own.split.links import Sets, connected
+from cocon.own.split.names import clips_of_recordings
+from cocon.text.words import natural_key
 
 
-def with_whole_groups(
-    settings: Dataset | None, videos: Sequence[Video], deal: Callable[[Sequence[Video], bool], list[Video]]
-) -> list[Video]:
-    """Return the videos with the roles that they are dealt, so that none is apart from those it belongs to.
+class Known(Flag):
+    """Where the group of a clip is from. Without any of these, the clip is new and alone."""
 
-    They are dealt by their own groups first. If that divides nothing, the split stands, so that a copy which
-    does no harm changes no result. The videos keep the names of their groups in any case.
+    NOTHING = 0
+    #: The user has written it into a table.
+    GIVEN = auto()
+    #: Its path names it, as a person's folder does.
+    IN_PATH = auto()
+    #: An earlier run has had the clip.
+    SETTLED = auto()
+
+
+class Clip(NamedTuple):
+    """A clip, a range or a recording, with all that is known about its group.
+
+    Attributes:
+        video: its file and its label. Its ``group`` is the known one, or else a name of its own.
+        known: where that group is from.
+        former: the group that an earlier run has joined it to, if any.
+    """
+
+    video: Video
+    known: Known = Known.NOTHING
+    former: str = ""
+
+
+def find_groups(clips: Sequence[Clip], contents: Contents, *, are_recordings: bool = False) -> list[str]:
+    """Return the group of each clip, as tables show it. :func:`joined_groups` keeps further ones together.
 
     Args:
-        settings: see :func:`families`.
-        videos: all clips or ranges of the data set.
-        deal: gives videos roles by their groups. It is told whether these have been joined.
+        clips: all clips of a data set.
+        contents: those of their videos.
+        are_recordings: whether they are ranges or whole recordings. Their labels then say nothing about their
+            files, and their scenes do not count, since a lab's camera shows the same one in all.
     """
-    dealt = deal(videos, False)
-    groups = joined_groups(settings, videos)
-    joined = {group for video, group in zip(videos, groups, strict=True) if group != video.group}
-    sides = {
-        (group, split, role)
-        for video, group in zip(dealt, groups, strict=True)
-        if group in joined
-        for split, role in video.splits.items()
-    }
-    if not any(role == TEST and (group, split, TRAIN) in sides for group, split, role in sides):
-        return dealt
-    stand_ins = [replace(video, group=group) for video, group in zip(videos, groups, strict=True)]
-    dealt = deal(stand_ins, True)
-    return [replace(video, splits=stand_in.splits) for video, stand_in in zip(videos, dealt, strict=True)]
+    groups = _Groups(clips)
+    if not all(Known.SETTLED in clip.known or Known.GIVEN in clip.known for clip in clips):
+        for a, b in _relatives([clip.video for clip in clips], contents):
+            groups.join_unless(a, b, both=Known.GIVEN | Known.IN_PATH | Known.SETTLED)
+    for members in _recordings(clips, are_recordings):
+        for member in members:
+            groups.join_unless(members[0], member, both=Known.GIVEN | Known.IN_PATH)
+    if not are_recordings and groups.has_open_ones():
+        for a, b in _scenes(clips, groups, contents):
+            groups.join_unless(a, b, both=Known.GIVEN | Known.SETTLED)
+    return groups.names()
 
 
 def joined_groups(
-    settings: Dataset | None, videos: Sequence[Video], names: Sequence[Iterable[Hashable]] | None = None
+    videos: Sequence[Video], contents: Contents, names: Sequence[Iterable[Hashable]] | None = None
 ) -> list[str]:
-    """Return one group for all videos that belong together: that of the first, among labelled ones if any.
-
-    The ranges of a file that has no relatives may be in different groups, such as the persons in it.
+    """Return one group for all that copies or shared files link: that of the first, among labelled ones.
 
     Args:
-        settings: see :func:`families`.
-        videos: all clips, ranges or recordings of the data set.
+        videos: all clips, ranges or recordings of a data set, with their groups.
+        contents: their contents.
         names: for each, what names its group besides ``group``, such as a person's folder.
     """
-    firsts = families(settings, videos)
-    shared = {
-        first for video, first in zip(videos, firsts, strict=True) if video.location != videos[first].location
-    }
-    if not shared and not names:
-        return [video.group for video in videos]
     keys: list[list[Hashable]] = [[video.group or video.id] for video in videos]
-    for position, first in enumerate(firsts):
-        if first in shared:
-            keys[position].append(first)
-        if names:
-            keys[position] += [(name,) for name in names[position]]  # a folder is not a group of that name
+    for first, relative in _relatives(videos, contents):
+        keys[relative].append(first)
+    for keys_of_video, further in zip(keys, names or (), strict=bool(names)):
+        keys_of_video += [(name,) for name in further]  # a folder is not a group of that name
     firsts = connected(keys)
     group_by_first: dict[int, str] = {}
     for video, first in sorted(zip(videos, firsts, strict=True), key=lambda pair: not pair[0].label):
@@ -87,114 +92,120 @@ def joined_groups(
     return [group_by_first[first] for first in firsts]
 
 
-def families(settings: Dataset | None, videos: Sequence[Video]) -> list[int]:
-    """Return for each video the position of the first one that it is, copies or shares a file with.
+def joining_files(settings: Dataset, videos: Sequence[Video]) -> list[tuple[Video, Video]]:
+    """Return the pairs of videos that are copies or share a file, first those of different groups."""
+    pairs = [(videos[a], videos[b]) for a, b in _relatives(videos, Contents(settings, videos))]
+    distinct = [(a, b) for a, b in pairs if a.location != b.location]
+    return sorted(distinct, key=lambda pair: pair[0].group == pair[1].group)
 
-    The relation is transitive. All ranges of a file are one family, but its regions are not.
 
-    Args:
-        settings: the data set, which tells the other modalities and the noted contents, if there is one.
-        videos: all its clips or recordings, since a part of them may be paired with other files.
+class _Groups(Sets):
+    """The groups of some clips while they are joined."""
+
+    def __init__(self, clips: Sequence[Clip]) -> None:
+        super().__init__(connected(filter(None, [clip.video.group, clip.former]) for clip in clips))
+        self._clips = clips
+        self._known: dict[int, Known] = defaultdict(lambda: Known.NOTHING)
+        for clip, first in zip(clips, self.first, strict=True):
+            self._known[first] |= clip.known
+
+    def join_unless(self, a: int, b: int, *, both: Known) -> None:
+        """Join the groups of two clips, unless both are known in one of these ways.
+
+        A group that the user has given takes no settled one either: the user may just have parted them.
+        """
+        known_a = self._known[self.first[a]]
+        known_b = self._known[self.first[b]]
+        pairs = ((known_a, known_b), (known_b, known_a))
+        is_parted = any(Known.GIVEN in one and Known.SETTLED in other for one, other in pairs)
+        if not (is_parted or (known_a & both and known_b & both)):
+            self.join(a, b)
+            self._known[self.first[a]] = known_a | known_b
+
+    def has_open_ones(self) -> bool:
+        """Return whether any group is neither given nor settled."""
+        return not all(self._known[first] & (Known.GIVEN | Known.SETTLED) for first in self.members)
+
+    def copy(self) -> "_Groups":
+        """Return the same groups, which can be joined without a change of these."""
+        groups = _Groups(self._clips)
+        Sets.__init__(groups, self.first)
+        groups._known = self._known.copy()
+        return groups
+
+    def names(self) -> list[str]:
+        """Return the group of each clip. It keeps the best known name of any of its clips."""
+        name_by_first = {}
+        for first, members in self.members.items():
+            clips = [self._clips[member] for member in members]
+            sizes = Counter(clip.video.group for clip in clips)
+            best = min(clips, key=partial(_rank_of_name, sizes)) if len(sizes) > 1 else clips[0]
+            name_by_first[first] = best.video.group
+        return [name_by_first[first] for first in self.first]
+
+
+def _rank_of_name(sizes: Counter[str], clip: Clip) -> tuple[object, ...]:
+    group = clip.video.group
+    is_given = Known.GIVEN in clip.known
+    is_in_path = Known.IN_PATH in clip.known
+    return not is_given, group != clip.former, not is_in_path, -sizes[group], natural_key(group)
+
+
+def _relatives(videos: Sequence[Video], contents: Contents) -> Iterator[tuple[int, int]]:
+    """Yield the first of its family with each video, for the families of several files.
+
+    The ranges of a file that has no relatives may be in different groups, such as the persons in it.
     """
-    partners = _partners(settings, videos)
-    parts_by_location = {}
-    for video in videos:
-        location = os.fspath(video.location)
-        if location not in parts_by_location:
-            parts_by_location[location] = _parts(location) + partners.get(location, [])
-    files = {file for parts in parts_by_location.values() for file, _ in parts}
-    originals = _originals(files, settings)
-    return connected(
-        [(originals.get(file, file), region) for file, region in parts_by_location[os.fspath(video.location)]]
-        for video in videos
-    )
+    pairs = list(zip(contents.families, range(len(videos)), strict=True))
+    shared = {first for first, video in pairs if str(videos[video].location) != str(videos[first].location)}
+    return ((first, video) for first, video in pairs if first in shared)
 
 
-def connected(keys: Iterable[Iterable[Hashable]]) -> list[int]:
-    """Return for each item, given its keys, the position of the first one that shared keys lead to."""
-    parents: list[int] = []
-    first_by_key: dict[Hashable, int] = {}
-
-    def root(item: int) -> int:
-        while parents[item] != item:
-            parents[item] = parents[parents[item]]
-            item = parents[item]
-        return item
-
-    for item, own_keys in enumerate(keys):
-        parents.append(item)
-        for key in own_keys:
-            other = first_by_key.setdefault(key, item)
-            if other != item:
-                first, later = sorted((root(other), root(item)))
-                parents[later] = first
-    return list(map(root, range(len(parents))))
+def _recordings(clips: Sequence[Clip], are_recordings: bool) -> Iterator[list[int]]:
+    """Yield the positions of the clips whose files are named after one recording. Regions have no names."""
+    if all(Known.GIVEN in clip.known for clip in clips):
+        return
+    positions = defaultdict(list)
+    for position, clip in enumerate(clips):
+        if "#xywh=" not in os.fspath(clip.video.location):
+            positions[clip.video.path].append(position)
+    paths = sorted(positions)
+    labels = ["" if are_recordings else clips[positions[path][0]].video.label for path in paths]
+    for members in clips_of_recordings(paths, labels):
+        yield [position for member in members for position in positions[paths[member]]]
 
 
-def _parts(location: str) -> list[_Part]:
-    if "#" not in location:  # parsing would take longer than all else
-        return [(location, None)]
-    footage = Footage.of(location)
-    return [(str(file), footage.region) for file in footage.files]
+def _scenes(clips: Sequence[Clip], groups: _Groups, contents: Contents) -> list[tuple[int, int]]:
+    """Return the pairs of clips that their scenes join. No scene has more than half of all clips."""
+    scenes = groups.copy()
+    for a, b in contents.scene_pairs():
+        if 2 * (scenes.size(a) + scenes.size(b)) <= len(clips):
+            scenes.join_unless(a, b, both=Known.GIVEN | Known.SETTLED)
+    dissolved = _scenes_of_whole_classes([clip.video.label for clip in clips], groups.first, scenes.first)
+    firsts = [old if new in dissolved else new for old, new in zip(groups.first, scenes.first, strict=True)]
+    noted = [_noted_scene(clip.video, clips[first].video) for clip, first in zip(clips, firsts, strict=True)]
+    return list(enumerate(connected([scene] for scene in noted)))
 
 
-def _partners(settings: Dataset | None, videos: Sequence[Video]) -> dict[str, list[_Part]]:
-    """Return the files of other modalities, by the location of their video."""
-    if not settings or not settings.observed:
-        return {}
-    from cocon.own.partners.observed import partner_paths  # it loads all readers
+def _scenes_of_whole_classes(labels: Sequence[str], groups: Sequence[int], scenes: Sequence[int]) -> set[int]:
+    """Return the scenes that would cost a class its test, as where each class has a fixed camera.
 
-    paths = partner_paths(settings, videos)
-    return {
-        os.fspath(video.location): [part for path in paths[video.path] for part in _parts(str(path))]
-        for video in videos
-        if video.path in paths
-    }
-
-
-def _originals(files: Collection[str], settings: Dataset | None) -> dict[str, str]:
-    """Return one path for all files of equal content. Only those are read that share their size."""
-    states = {file: FileState.on_disk(file) for file in files}
-    absent = [file for file, state in states.items() if not state.known and is_absent(Path(file))]
-    of_one_size = _alike((file for file in files if states[file].size), lambda file: states[file].size)
-    noted = _noted_fingerprints(settings) if of_one_size else {}
-
-    def as_noted(file: str) -> str:
-        return noted.get((os.path.abspath(file), states[file].size, states[file].modified), "")
-
-    copies = _alike(absent, lambda file: fingerprint_of(Path(file)) or file)
-    for same_size in of_one_size:
-        fingerprints = {file: as_noted(file) for file in same_size}
-        if all(fingerprints.values()):
-            copies += _alike(same_size, fingerprints.get)
-            continue
-        for suspects in _alike(same_size, lambda file: _glimpse(os.path.abspath(file), states[file])):
-            copies += _alike(suspects, lambda file: as_noted(file) or fingerprint_of(Path(file)))
-    return {file: same[0] for same in copies for file in same}
+    A scene stays if it also has a class that occurs elsewhere, and two classes are still tested.
+    """
+    groups_of: dict[str, set[int]] = defaultdict(set)
+    scenes_of: dict[str, set[int]] = defaultdict(set)
+    for label, group, scene in zip(labels, groups, scenes, strict=True):
+        if label:
+            groups_of[label].add(group)
+            scenes_of[label].add(scene)
+    testable = [of_class for of_class in scenes_of.values() if len(of_class) > 1]
+    lost = [scenes_of[label] for label in scenes_of if len(scenes_of[label]) == 1 < len(groups_of[label])]
+    proven = set().union(*testable) if len(testable) > 1 else set()
+    return set().union(*lost) - proven
 
 
-def _alike(files: Iterable[str], key: Callable[[str], Hashable]) -> list[list[str]]:
-    """Return the sets of two or more files that have the same key."""
-    by_key = defaultdict(list)
-    for file in files:
-        by_key[key(file)].append(file)
-    return [same for same in by_key.values() if len(same) > 1]
-
-
-@cache  # a run lists its videos several times
-def _glimpse(file: str, state: FileState) -> Hashable:
-    """Return a hash of some bytes from the middle of a file. One that cannot be read is like no other."""
-    if os.path.isdir(file):
-        return None
-    with suppress(OSError), open(file, "rb", buffering=0) as handle:
-        handle.seek(state.size // 2)
-        return hash(handle.read(_GLIMPSE))
-    return file
-
-
-def _noted_fingerprints(settings: Dataset | None) -> Mapping[tuple[str, int, int], str]:
-    """Return the fingerprints that the last run has noted, by the path, size and time of their files."""
-    if not isinstance(settings, FolderDataset) or not settings.known_files:
-        return {}
-    notes = read_ledger(settings.known_files).notes.videos.values()
-    return {(note.path, note.size, note.time): note.fingerprint for note in notes}
+def _noted_scene(video: Video, first: Video) -> str:
+    """Let the ledger note the scene of a video, or recall it where the videos are on another machine."""
+    with suppress(DatasetError):  # the last run has not noted it
+        return measured(video.path, "scene", lambda: first.id)
+    return first.id

@@ -8,7 +8,7 @@ from functools import cached_property
 from cocon.config.schema import Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.ranges import overlapping
-from cocon.own.split.grouping import families
+from cocon.own.split.contents import Contents
 
 
 class Relatives:
@@ -53,14 +53,16 @@ class Relatives:
         return members
 
     @cached_property
+    def _contents(self) -> Contents:
+        return Contents(self._settings, self._videos)
+
+    @cached_property
     def _family_of(self) -> dict[str, int]:
-        return dict(zip(map(_place, self._videos), families(self._settings, self._videos), strict=True))
+        return dict(zip(map(_place, self._videos), self._contents.families, strict=True))
 
     @cached_property
     def _content_of(self) -> dict[str, int]:
-        if not (self._settings and self._settings.observed):
-            return self._family_of
-        return dict(zip(map(_place, self._videos), families(None, self._videos), strict=True))
+        return dict(zip(map(_place, self._videos), self._contents.originals, strict=True))
 
 
 def _place(video: Video) -> str:

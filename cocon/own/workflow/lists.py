@@ -2,22 +2,31 @@
 
 import contextlib
 import logging
+from base64 import b64decode, b64encode
+from collections.abc import Collection, Sequence
 from functools import cache
+
+import numpy as np
 
 from cocon.config.schema import Config, Dataset
 from cocon.datasets.frame_folders import review_numbering
 from cocon.datasets.known.files import KnownFiles
 from cocon.datasets.known.ledger import knows_its_files, read_known_files
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TEST, TRAIN, videos_of
+from cocon.datasets.manifest import TEST, TRAIN, Video, videos_of
+from cocon.datasets.splits import role_in
+from cocon.datasets.unlabelled import has_classes
 from cocon.errors import DatasetError
 from cocon.own.known.comparison import Comparison
 from cocon.own.known.refusals import refuse_former_names
+from cocon.own.split.contents import Contents
+from cocon.own.split.grouping import joining_files
 from cocon.own.split.seen import Relatives
 from cocon.own.workflow.moved_folder import follow_moved_folder
 from cocon.registry.forms import CLIPS
 from cocon.text.messages import report
 from cocon.text.terminal import printable
+from cocon.text.words import listed
 from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.records.times import ResultTimes
 
@@ -40,6 +49,8 @@ class OwnLists(VideoLists):
         settings = self.config.datasets[dataset]
         self._compare(dataset, listing)
         super()._review(dataset, listing)
+        if settings.kind == "folder" and settings.form == CLIPS:
+            _say_why_untested(settings, listing.videos)
         for view, files in listing.second_videos.items():
             review_numbering(settings, list(files.values()), view)
         if settings.observed and settings.form == CLIPS:
@@ -80,6 +91,29 @@ class OwnLists(VideoLists):
         untrained = [video for video in videos if any(video.splits.get(name) != TRAIN for name in splits)]
         return {video.id for video in self._relatives(dataset, dataset).among(untrained, tested)}
 
+    def copies_of_training(self, dataset: str, split: str) -> set[str]:
+        """Return the ids of the other clips that copy or share a file with those that are pretrained on."""
+        videos = self.pretrained(dataset)
+        trained = [video for video in videos if role_in(video, split) == TRAIN]
+        others = [video for video in videos if role_in(video, split) != TRAIN]
+        return {video.id for video in self._relatives(dataset, dataset).among(others, trained)}
+
+    def digests(self, dataset: str) -> dict[str, str]:
+        """Return, by id, a text by which the copies of each clip are recognised after its file has gone."""
+        digests = self._whole_clips(dataset).digests()
+        return {
+            name: b64encode(digest_G.astype("<f2").tobytes()).decode() for name, digest_G in digests.items()
+        }
+
+    def copies_of_digests(self, dataset: str, digests: Sequence[str], ids: Collection[str]) -> set[str]:
+        """Return those of some ids whose clip is a copy of one with any of these :meth:`digests`."""
+        digests_ND = [np.frombuffer(b64decode(text), "<f2") for text in digests]
+        return self._whole_clips(dataset).copies_of(digests_ND, ids)
+
+    def _whole_clips(self, dataset: str) -> Contents:
+        videos = [video for video in self.videos(dataset) if not video.span]
+        return Contents(self.config.datasets[dataset], videos)
+
     def _seen_clips(self, dataset: str, *, pretrained: bool) -> dict[str, set[str]]:
         """Return, by split, the ids of the test clips that the classifiers have seen in any view.
 
@@ -97,6 +131,22 @@ class OwnLists(VideoLists):
                     relatives += self._relatives(dataset, source).among(tested, learned)
             seen[split] = {video.id for video in relatives}
         return seen
+
+
+def _say_why_untested(settings: Dataset, videos: Sequence[Video]) -> None:
+    """Name what has joined the groups, if classes of several labelled clips have no test."""
+    labelled = [video for video in videos if video.label]
+    is_tested = any(TEST in video.splits.values() for video in labelled)
+    if is_tested or len(labelled) < len(videos) or not has_classes(videos):
+        return
+    if pairs := joining_files(settings, videos):
+        examples = listed((f"{a.id} = {b.id}" for a, b in pairs), 3, quoted=False)
+        cause = f"copies or shared files join their groups: {examples}. Keep one file of each"
+    elif len(groups := {video.group for video in videos}) == 1:
+        cause = f"all are in the group '{min(groups)}'. If they are unrelated, say so in a column 'group'"
+    else:
+        return
+    log.warning("no clip is tested, and %s", printable(cause))
 
 
 def _review_observed_views(settings: Dataset, listing: Listing) -> None:

@@ -5,6 +5,7 @@ import math
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from operator import attrgetter
 from pathlib import Path
 
@@ -21,11 +22,12 @@ from cocon.datasets.ranges import by_file, overlapping
 from cocon.datasets.splits import pretraining_videos
 from cocon.errors import CoConError, DatasetError
 from cocon.files.absent_videos import is_absent
-from cocon.own.folder.listing import with_dealt_roles
 from cocon.own.known.refusals import naming_moved_files
 from cocon.own.partners.cameras import second_chunks
 from cocon.own.partners.observed import observed_files, with_own_files
-from cocon.own.split.grouping import families
+from cocon.own.split.contents import Contents
+from cocon.own.split.grouping import Clip, Known
+from cocon.own.split.steps import deal_as_configured, split_clips
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
 from cocon.text.words import counted
@@ -189,7 +191,8 @@ def _list_recordings(settings: FolderDataset) -> Untrimmed:
     if set_aside.tested and not settings.folds:
         ranges = measured.ranges_with_roles(ranges, set_aside)
     elif ranges and not table.has_split:
-        ranges = _without_leaks(with_dealt_roles(settings, ranges, table.has_groups))
+        clips = [Clip(row, Known.GIVEN if table.has_groups else Known.NOTHING) for row in ranges]
+        ranges = _without_leaks(split_clips(settings, clips, partial(deal_as_configured, settings)))
     splits = splits_of([*ranges, *table.rows]) or ["1"]
     sampled = {name: [chunk for chunk in chunks[name] if chunk.id in budget.pretrained] for name in chunks}
     unseen = measured.unseen_times(set_aside, table_events, table.rows, splits)
@@ -301,7 +304,7 @@ def _keep_out_of_training(
     if not tested:
         return set()
     videos = [recording.video for recording in recordings.values()]
-    family_of = dict(zip(recordings, families(settings, videos), strict=True))
+    family_of = dict(zip(recordings, Contents(settings, videos).families, strict=True))
     tested_members = Counter((family_of[name], split) for name, split in tested)
     kept_out = set()
     for split in {split for _, split in tested}:

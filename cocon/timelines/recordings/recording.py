@@ -8,11 +8,13 @@ from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import extent_of, within
-from cocon.datasets.manifest import TRAIN, Video
+from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
 from cocon.own.partners.cameras import without_second_videos
-from cocon.own.split.grouping import joined_groups
+from cocon.own.split.contents import Contents
+from cocon.own.split.grouping import Clip, Known, joined_groups
+from cocon.own.split.steps import grouped_videos
 from cocon.own.tables.layout import layout_to_train, other_files
 from cocon.signals.finding import is_overlay
 from cocon.signals.recordings import recording_id, signals_below
@@ -86,12 +88,16 @@ def rows_of(recordings: Iterable[Recording]) -> list[Video]:
 def with_joined_groups(settings: FolderDataset, recordings: Mapping[str, Recording]) -> dict[str, Recording]:
     """Give one group to the rows of all recordings that belong together, so that no fold divides them."""
     videos = rows_of(recordings.values())
-    groups = joined_groups(settings, videos)
+    has_test = any(TEST in row.splits.values() for row in videos)  # then nothing is guessed
+    clips = [Clip(row, Known.GIVEN if has_test or row.group != row.id else Known.NOTHING) for row in videos]
+    contents = Contents(settings, videos)
+    groups = joined_groups(grouped_videos(settings, clips, contents), contents)
     new_groups = {video.group: group for video, group in zip(videos, groups, strict=True)}
     joined = {}
     for name, recording in recordings.items():
         rows = [replace(row, group=new_groups[row.group]) for row in recording.rows]
-        joined[name] = replace(recording, rows=rows)
+        video = replace(recording.video, group=new_groups[name]) if not rows else recording.video
+        joined[name] = replace(recording, video=video, rows=rows)
     return joined
 
 

@@ -14,9 +14,11 @@ from cocon.datasets.chunks import STRETCH, range_id
 from cocon.datasets.known.ledger import knows_its_files
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.datasets.splits import sorted_by_hash
-from cocon.own.folder.folder_table import TEST_ONE_IN
 from cocon.own.known.set_aside import last_choice
-from cocon.own.split.grouping import connected, families, joined_groups
+from cocon.own.split.contents import Contents
+from cocon.own.split.dealing import TEST_ONE_IN
+from cocon.own.split.grouping import joined_groups
+from cocon.own.split.links import connected
 from cocon.shards.ranges import range_of
 from cocon.timelines.recordings.events import NONE, Event
 from cocon.timelines.recordings.recording import Recording, length, rows_of
@@ -91,14 +93,14 @@ class _Chooser:
             self._events[event.recording].append(event)
         self._classes = _count(events)
         videos = [recording.video for recording in self._recordings.values()]
-        self._family_of = dict(zip(self._recordings, families(settings, videos), strict=True))
+        self._family_of = dict(zip(self._recordings, Contents(settings, videos).families, strict=True))
         self._groups = self._find_groups(settings)
 
     def _find_groups(self, settings: FolderDataset) -> list[_Part]:
         """Return the groups in a pseudo-random order. The only annotated one is divided into its families."""
         rows = rows_of(self._recordings.values())
         names = defaultdict(list)
-        for row, group in zip(rows, joined_groups(settings, rows), strict=True):
+        for row, group in zip(rows, joined_groups(rows, Contents(settings, rows)), strict=True):
             names[row.id].append(group)
         groups = _grouped(names, connected(names.values()))
         candidates = list(filter(self._has_annotation, groups)) or groups

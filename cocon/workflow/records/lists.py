@@ -10,7 +10,7 @@ import gc
 import logging
 import os
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -393,6 +393,18 @@ class VideoLists:
     def _seen_clips(self, dataset: str, *, pretrained: bool) -> dict[str, set[str]]:
         """Return, by split, the ids of the test clips that are left out. Official splits stay whole."""
         return {split: set() for split in self.splits(dataset)}
+
+    def copies_of_training(self, dataset: str, split: str) -> set[str]:
+        """Return the ids of the other clips that copy or share a file with those that are pretrained on."""
+        return set()
+
+    def digests(self, dataset: str) -> dict[str, str]:
+        """Return, by id, a text by which the copies of each clip are recognised after its file has gone."""
+        return {}
+
+    def copies_of_digests(self, dataset: str, digests: Sequence[str], ids: Collection[str]) -> set[str]:
+        """Return those of some ids whose clip is a copy of one with any of these :meth:`digests`."""
+        return set()
 
     def seen(self, dataset: str) -> dict[str, tuple[int, int]]:
         """Count, for splits that stay whole, the test videos that were pretrained on and all test videos.

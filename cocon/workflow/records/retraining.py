@@ -8,7 +8,7 @@ recordings are their stretches of a few seconds.
 
 import math
 import shutil
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -19,6 +19,7 @@ from cocon.errors import CoConError
 from cocon.files import fingerprint, write_json
 from cocon.migrations.pretrained_clips import opened_clips
 from cocon.text.words import listed
+from cocon.workflow.records.store import read
 
 #: With this share of new and gone clips, the encoders are pretrained again. It is a compromise between hours
 #: of training and stale encoders; the classifier learns from all clips in any case.
@@ -36,6 +37,8 @@ class Clips(NamedTuple):
         form: a fingerprint of all else that the encoders must fit, such as the channels of a sensor.
         trained_ids: the ids of the files that the training clips are from.
         held_out: the id and the content of each clip that must not have been seen. It is not stored.
+        copies: the contents of the other clips that are copies of training clips, if only re-encoded ones.
+        digests: by the content of each training clip, what recognises its later copies.
     """
 
     trained: frozenset[str]
@@ -43,10 +46,13 @@ class Clips(NamedTuple):
     form: str = ""
     trained_ids: frozenset[str] = frozenset()
     held_out: frozenset[tuple[str, str]] = frozenset()
+    copies: frozenset[str] = frozenset()
+    digests: Mapping[str, str] = {}
 
     def has_trained_on(self, name: str, content: str) -> bool:
-        """Return whether a later clip was trained on: under any name, or before its file was replaced."""
-        return content in self.trained or (name in self.trained_ids and content not in self.listed)
+        """Return whether a later clip was trained on: in any copy, or before its file was replaced."""
+        is_replaced = name in self.trained_ids and content not in self.listed
+        return content in self.trained or content in self.copies or is_replaced
 
 
 class Drift(NamedTuple):
@@ -99,6 +105,7 @@ class RetrainingThreshold:
         depends: the entries of the training's record that identify its files, as they are today.
         today: returns the clips behind one of these entries.
         recover: returns the clips behind the recorded value of an entry where no run has noted them, or None.
+        copies_of: takes some digests and ids, and returns those ids whose clip is a copy of one of them.
         is_waived: whether the user has asked for a pretraining on today's clips.
         is_inherited: whether the training clips are known only from the results, and not from a ledger. Their
             decision stands, for which a clip that had only changed its split was not new.
@@ -109,6 +116,7 @@ class RetrainingThreshold:
     depends: Mapping[str, Any]
     today: Callable[[str], Clips]
     recover: Callable[[str, Any], Clips | None]
+    copies_of: Callable[[Sequence[str], Collection[str]], set[str]] = lambda digests, ids: set()
     is_waived: bool = False
     is_inherited: bool = False
     noun: str = "clip"
@@ -131,12 +139,11 @@ class RetrainingThreshold:
         for key, value in self.depends.items():
             if not will_run:
                 value = recorded.get(key)
-            if not self._file(key, value).exists():
-                clips = self.today(key) if value == self.depends[key] else self._then(key, value)
-                with suppress(CoConError, OSError):  # results may be read-only
-                    if clips:
-                        lists = {name: sorted(getattr(clips, name)) for name in _STORED_SETS}
-                        write_json(self._file(key, value), {**lists, "form": clips.form})
+            file = self._file(key, value)
+            if value == self.depends[key] and "copies" not in read(file):
+                _store(file, self.today(key))
+            elif not file.exists() and (clips := self._then(key, value)):
+                _store(file, clips)
 
     def _drifts(self, recorded: Document) -> dict[str, Drift]:
         drifts = {}
@@ -152,16 +159,26 @@ class RetrainingThreshold:
         new = now.trained - (then.listed if self.is_inherited else then.trained)
         gone = then.trained - now.listed
         leaked = {name for name, content in now.held_out if then.has_trained_on(name, content)}
+        later = {name for name, content in now.held_out if content not in then.listed}
+        if later and (digests := [then.digests[content] for content in gone if content in then.digests]):
+            leaked |= self.copies_of(digests, later)
         return Drift(len(new) + len(gone), len(then.trained), tuple(sorted(leaked)), self.noun)
 
     def _then(self, key: str, value: Any) -> Clips | None:
         if noted := opened_clips(self._file(key, value)):
             trained, every, ids = (frozenset(noted[name]) for name in _STORED_SETS)
-            return Clips(trained, every, noted["form"], ids)
+            copies = frozenset(noted.get("copies", ()))
+            return Clips(trained, every, noted["form"], ids, copies=copies, digests=noted.get("digests", {}))
         return self.recover(key, value)
 
     def _file(self, key: str, value: Any) -> Path:
         return self.folder / _FOLDER / f"{fingerprint([key, value])}.json"
+
+
+def _store(file: Path, clips: Clips) -> None:
+    lists = {name: sorted(getattr(clips, name)) for name in (*_STORED_SETS, "copies")}
+    with suppress(CoConError, OSError):  # results may be read-only
+        write_json(file, {**lists, "form": clips.form, "digests": clips.digests})
 
 
 def has_pretraining_table(folder: Path) -> bool:

@@ -51,6 +51,7 @@ def threshold_of(project: Project, dataset: str, split: str, depends: Document) 
         {key: value for key, value in depends.items() if key.startswith(of_files)},
         today=partial(_clips_of_today, project, dataset, split),
         recover=partial(_recovered, project, dataset, split),
+        copies_of=partial(project.lists.copies_of_digests, dataset),
         is_waived=not has_pretraining_table(folder),
         is_inherited=_is_inherited(project, dataset),
         noun="excerpt" if are_recordings else "clip",
@@ -107,7 +108,12 @@ def _clips_of_today(project: Project, dataset: str, split: str, key: str) -> Cli
         contents = _contents_of_signals(videos, [files for _, (files, _) in observed])
         form = fingerprint([[(view, layout) for view, (_, layout) in observed], time_step(project, dataset)])
     clips = _clips(videos, split, contents, form)
-    harmless = clips.trained | {_NO_SIGNALS}  # the figures leave out what is trained on today too
+    if key == _VIDEOS and not is_untrimmed(project.config.datasets[dataset]):
+        copies = frozenset(contents[name] for name in project.lists.copies_of_training(dataset, split))
+        digests = {contents[name]: digest for name, digest in project.lists.digests(dataset).items()}
+        of_training = {content: digests[content] for content in sorted(clips.trained & digests.keys())}
+        clips = clips._replace(copies=copies, digests=of_training)
+    harmless = clips.trained | clips.copies | {_NO_SIGNALS}  # the figures leave out what is trained on today
     held_out = {
         (whole_id(video), contents[video.id])
         for video in _held_out(project, dataset, split)

@@ -5,15 +5,16 @@ import pytest
 
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
-from cocon.own.folder.folder_table import FolderTable, deal_splits, table_from_folder
+from cocon.own.folder.folder_table import FolderTable, table_from_folder
+from cocon.own.split.dealing import deal_splits
 from cocon.signals.recordings import as_recordings, files_in
 from tests.datasets.cases import put, section
 
 
-def table_of(folder: Path, *names: str, by_content: bool = False) -> FolderTable:
+def table_of(folder: Path, *names: str, is_written: bool = False) -> FolderTable:
     for name in names:
         put(folder / name)
-    return table_from_folder(folder, by_content=by_content)
+    return table_from_folder(folder, is_written=is_written)
 
 
 def rows_of(table: FolderTable) -> list[tuple[str, str, str]]:
@@ -88,7 +89,7 @@ def test_a_recording_that_gives_most_of_a_class_is_not_divided(
 ) -> None:
     stems = [*(f"{larger}_{n}" for n in range(7)), *(f"{smaller}_{n}" for n in range(3))]
     names = [f"{label}/{stem}.mp4" for label in ("sit", "walk") for stem in stems]
-    table = table_of(tmp_path, *names, f"rare/{larger}_7.mp4", f"rare/{larger}_8.mp4", by_content=True)
+    table = table_of(tmp_path, *names, f"rare/{larger}_7.mp4", f"rare/{larger}_8.mp4", is_written=True)
     tested = {row.video for row in table.rows if row.split == "test" and row.label != "rare"}
     assert tested == {name for name in names if smaller in name}
 
@@ -98,12 +99,12 @@ def test_a_recording_that_gives_most_of_a_class_is_not_divided(
 def test_tracks_are_grouped_by_their_names_and_not_decoded(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stem: str, groups: int, suffix: str
 ) -> None:
-    monkeypatch.delattr("cocon.own.split.recordings.open_video")
+    monkeypatch.delattr("cocon.own.split.contents.look_of")
     for label, rec, n in product(("sit", "walk"), range(3), range(5)):
         name = f"{label}/{stem.format(label=label, rec=rec, n=n)}{suffix}"
         put(tmp_path / name, name)
     with as_recordings(files_in(tmp_path, 25)):
-        table = table_from_folder(tmp_path, by_content=True)
+        table = table_from_folder(tmp_path, is_written=True)
     assert len({(row.group, row.split) for row in table.rows}) == groups
     assert not table.without_test
     said = "one recording stay in one split: 3 groups by names." if groups == 3 else "may be on both sides"
@@ -115,13 +116,13 @@ def test_the_smaller_recording_of_a_sensor_is_tested_whatever_its_name(tmp_path:
     for label, stem in product(("sit", "walk"), stems):
         put(tmp_path / f"{label}/{stem}.csv", label + stem)
     with as_recordings(files_in(tmp_path, 25)):
-        rows = table_from_folder(tmp_path, by_content=True).rows
+        rows = table_from_folder(tmp_path, is_written=True).rows
     assert {(Path(row.video).name[:4], row.split) for row in rows} == {("rec1", "test"), ("rec2", "train")}
 
 
 def test_a_recording_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -> None:
     pairs = ["a/rec1", "a/rec2", "b/rec2", "b/rec3", "c/rec1", "c/rec3"]
-    table = table_of(tmp_path, *(f"{pair}_{n}.mp4" for pair in pairs for n in range(4)), by_content=True)
+    table = table_of(tmp_path, *(f"{pair}_{n}.mp4" for pair in pairs for n in range(4)), is_written=True)
     assert len({(Path(row.video).name[:4], row.split) for row in table.rows}) == 3
     assert table.labels == ("a", "b", "c")
     assert len(table.without_test) == 1
@@ -137,7 +138,7 @@ def test_the_word_before_a_running_number_is_no_recording(tmp_path: Path, name: 
         for label in ("sit", "walk")
         for n, stem in enumerate(stems)
     ]
-    table = table_of(tmp_path, *names, by_content=True)
+    table = table_of(tmp_path, *names, is_written=True)
     assert table.every_video_alone
     assert sum(row.split == "test" for row in table.rows) == 10
 

@@ -49,7 +49,7 @@ def move(source: str, target: str) -> None:
 
 def first_run(names: Iterable[str] = TWO_CLASSES) -> dict[str, tuple[str, str, str]]:
     add(*names)
-    table_from_folder(VIDEOS, by_content=True).write(TABLE)
+    table_from_folder(VIDEOS, is_written=True).write(TABLE)
     start_following(SECTION)
     return run()
 
@@ -85,7 +85,7 @@ def test_new_tracks_join_the_recording_that_their_names_give() -> None:
 
     track(1, 2, 3, clips=[0, 1])
     with with_own_files(settings):
-        table_from_folder(VIDEOS, by_content=True).write(TABLE)
+        table_from_folder(VIDEOS, is_written=True).write(TABLE)
     start_following(settings)
     track(1, 2, 3, 4, clips=[2, 3, 4])
     TableUpdate(settings).write()
@@ -184,7 +184,7 @@ def test_a_group_whose_split_the_user_has_edited_stays_as_it_is() -> None:
 
 def test_a_renamed_person_stays_in_a_group_that_others_are_in() -> None:
     add(*(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd"))
-    table_from_folder(VIDEOS, by_content=True).write(TABLE)
+    table_from_folder(VIDEOS, is_written=True).write(TABLE)
     edit(",b\n", ",a\n")  # as if they showed one scene
     start_following(SECTION)
     for label in ("run", "walk"):

@@ -16,9 +16,10 @@ from cocon.datasets.label_sets import NONE, labels_in
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.datasets.registry import list_videos
 from cocon.errors import ConfigError, DatasetError
-from cocon.own.folder.folder_table import FolderTable, deal_label_sets, table_from_videos
+from cocon.own.folder.folder_table import FolderTable, table_from_videos
 from cocon.own.labels.doubts import doubtful_labels, notes_on_reading
 from cocon.own.labels.values import label_sets_per_video
+from cocon.own.split.dealing import deal_label_sets
 from cocon.own.tables.table_survey import sign_of_several_labels
 from cocon.own.tables.unobeyed import refuse_unobeyed
 from cocon.video import Span

@@ -24,7 +24,8 @@ from cocon.own.known.comparison import Comparison
 from cocon.own.known.set_aside import read_set_aside
 from cocon.own.labels.for_training import TrainingReader
 from cocon.own.setup.new_table import generate_table, table_of_given
-from cocon.own.split.grouping import connected, families
+from cocon.own.split.contents import Contents
+from cocon.own.split.links import connected
 from cocon.own.tables.video_table import read_videos
 
 CLASSES = ("run", "sit", "walk")
@@ -55,7 +56,7 @@ def test_a_family_has_copies_and_links_but_no_empty_files_or_other_regions(tmp_p
     (tmp_path / "link.mp4").symlink_to(paths[1])
     others = ["link.mp4", "a.mp4#xywh=0,0,8,8", "a.mp4#xywh=8,0,8,8", "c.mp4#xywh=8,0,8,8"]
     videos = as_videos(*paths, *(tmp_path / name for name in others))
-    assert families(None, videos) == [0, 1, 0, 3, 4, 1, 6, 7, 7]
+    assert Contents(None, videos).families == [0, 1, 0, 3, 4, 1, 6, 7, 7]
 
 
 def test_a_family_has_the_clips_that_share_a_file_of_a_sensor(tmp_path: Path) -> None:
@@ -64,7 +65,7 @@ def test_a_family_has_the_clips_that_share_a_file_of_a_sensor(tmp_path: Path) ->
         write(tmp_path / f"imu/{name}.csv", f"time,x\n{rows}")
     keys = {"videos": tmp_path / "videos", "observed": {"imu": {"files": tmp_path / "imu"}}}
     settings = FolderDataset.model_validate({"kind": "folder", "recipe": "small", "shards": 1} | keys)
-    assert families(settings, videos) == [0, 1, 0, 3, 4]
+    assert Contents(settings, videos).families == [0, 1, 0, 3, 4]
 
 
 def dataset(**keys: Any) -> FolderDataset:
@@ -173,7 +174,7 @@ def test_a_class_whose_clips_are_copies_of_one_file_goes_untested_and_is_named()
         write(Path(f"videos/sit/{number}.mp4"), "the same")
         for label in ("run", "walk"):
             write(Path(f"videos/{label}/{number}.mp4"), f"{label} {number}")
-    table = table_from_folder(Path("videos"), by_content=True)
+    table = table_from_folder(Path("videos"), is_written=True)
     assert {row.split for row in table.rows if row.label == "sit"} == {"train"}
     assert "since no video can be held out: sit" in table.describe(Path("videos.csv"))
 
