@@ -33,6 +33,11 @@ _SIDE = 32  # px
 _CANDIDATES = 5
 _CANDIDATE_SIMILARITY = 0.6
 _MIN_OVERLAP = 0.75  # the share of the shorter video that must be compared
+#: The texture of a plain background is mostly the encoder's noise. So less of it has to match where the
+#: motion is clear, in squared grey levels, and nearly the same.
+_PLAIN_TEXTURE = 0.5
+_CLEAR_MOTION = 1.0
+_SAME_MOTION = 0.97
 _QUERIES_AT_ONCE = 128
 _MANY = 500  # from so many queries on, the search takes seconds, and shows its progress
 _NOISE = 2.0  # grey levels: fainter texture does not survive compression
@@ -176,7 +181,10 @@ def _aligned_similarity(a_THW: np.ndarray, b_THW: np.ndarray, exact_from: float)
     if of_motion < exact_from:
         return of_motion
     textures = [texture_of(x[:: max(1, len(x) // SKETCH_FRAMES)]) for x in details]
-    return min(of_motion, _correlation(textures[0], textures[1], 1e-6))
+    of_texture = _correlation(textures[0], textures[1], 1e-6)
+    if of_motion >= _SAME_MOTION and of_texture >= _PLAIN_TEXTURE and motions[0].var() > _CLEAR_MOTION:
+        return of_motion
+    return min(of_motion, of_texture)
 
 
 def has_motion(signature_THW: np.ndarray) -> bool:

@@ -19,8 +19,9 @@ _MIN_SCALE = 0.2
 SAME_SCENE = 0.75
 #: The distance between videos of different classes is multiplied by this.
 _OTHER_CLASS = 1.5
-#: A video whose mean distance to all others is less than this has no scene of its own.
-_ONE_CAMERA = 0.02
+#: A distinct scene is closer than this share of the mean distance to all videos, less the encoder's noise.
+_DISTINCT = 0.5
+_NOISE = 0.01
 _ROWS_AT_ONCE = 512
 
 Pairs = dict[tuple[int, int], float]
@@ -42,15 +43,15 @@ def colour_histogram(frames: Sequence[np.ndarray]) -> np.ndarray:
     return np.asarray(histogram / np.linalg.norm(histogram), np.float32)
 
 
-def same_scene(
-    looks_ND: np.ndarray, limit: float = SAME_SCENE, *, of_fixed_cameras: bool = True
-) -> list[tuple[int, int, float]]:
-    """Return the pairs of colour histograms that may show one scene, as (row, row, distance), sorted.
+def distinct_scenes(looks_ND: np.ndarray) -> list[tuple[int, int]]:
+    """Return the pairs of :func:`same_scene` that stand out from the others, as few of a fixed camera do."""
+    limits_N = _DISTINCT * (1 - looks_ND @ looks_ND.mean(0)) - _NOISE
+    close = ((a, b) for a, b, _ in same_scene(looks_ND))
+    return [(a, b) for a, b in close if 1 - looks_ND[a] @ looks_ND[b] < min(limits_N[a], limits_N[b])]
 
-    Without ``of_fixed_cameras``, a video that looks the same as nearly all others is in no pair.
-    """
-    if not of_fixed_cameras:
-        looks_ND = looks_ND * (1 - looks_ND @ looks_ND.mean(0) > _ONE_CAMERA)[:, None]
+
+def same_scene(looks_ND: np.ndarray, limit: float = SAME_SCENE) -> list[tuple[int, int, float]]:
+    """Return the pairs of colour histograms that may show one scene, as (row, row, distance), sorted."""
     pairs = neighbours(looks_ND, np.zeros(len(looks_ND), int))
     close = [(a, b, distance) for (a, b), distance in pairs.items() if distance < limit]
     return sorted(close, key=lambda pair: pair[2])

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import cv2
+import numpy as np
 import pytest
 
 from cocon.config.schema import AnyDataset, FolderDataset
@@ -21,6 +23,37 @@ def put(path: Path, content: str | bytes = b"") -> Path:
     """Write a file, with the folders that lead to it."""
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_bytes(content.encode(errors="surrogateescape") if isinstance(content, str) else content)
+    return path
+
+
+def film(
+    path: Path,
+    seed: str,
+    codec: str = "mp4v",
+    *,
+    room: int | None = None,
+    frames: int = 12,
+    later_seed: str = "",
+) -> Path:
+    """Write a video at 10 frames/s in which a square wanders, as it does in no video of another seed.
+
+    All videos without a ``room`` have the background of one fixed camera. A ``later_seed`` takes over after
+    four seconds.
+    """
+    random = np.random.default_rng(room or 0)
+    colours = random.integers(30, 225, 3) + random.integers(-30, 30, (6, 6, 3))
+    background = cv2.resize(colours.clip(0, 255).astype(np.uint8), (48, 48))
+    path.parent.mkdir(parents=True, exist_ok=True)
+    writer = cv2.VideoWriter(str(path), cv2.VideoWriter.fourcc(*codec), 10, (48, 48))
+    ways = [
+        np.random.default_rng(list(text.encode())).integers(0, 40, (frames, 2))
+        for text in (seed, later_seed or seed)
+    ]
+    for x, y in (*ways[0][:40], *ways[1][40:]):
+        frame = background.copy()
+        frame[y : y + 8, x : x + 8] = 255
+        writer.write(frame)
+    writer.release()
     return path
 
 

@@ -16,7 +16,7 @@ from cocon.datasets.digests import Digests
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import digest_of, fingerprint_of
 from cocon.datasets.manifest import Video
-from cocon.datasets.scenes import same_scene
+from cocon.datasets.scenes import distinct_scenes
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
 from cocon.files.absent_videos import is_absent, measured
@@ -81,8 +81,7 @@ class Contents:
             colours_ND = np.array(
                 [self._look(self._files[position_of[name]]).colours_D for name in names], "f"
             )
-            pairs = [(a, b) for a, b, _ in same_scene(colours_ND, of_fixed_cameras=False)]
-            self._memory.scenes = digest_of(names), pairs
+            self._memory.scenes = digest_of(names), distinct_scenes(colours_ND)
             self._memory.save()
         pairs = self._memory.scenes[1] if len(names) > 2 else []
         return [(position_of[names[a]], position_of[names[b]]) for a, b in pairs]

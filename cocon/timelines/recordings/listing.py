@@ -167,7 +167,7 @@ def _list_recordings(settings: FolderDataset) -> Untrimmed:
         known = read_known_files(settings).at(settings.videos, (video.path for video in videos))
     kept_out = _keep_out_of_training(settings, recordings)
     first_ids = {video.id: known[video.path].first_id for video in videos if video.path in known}
-    chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
+    chunks = {video.id: chunks_of(video, recordings[video.id].extent) for video in videos}
     budget = within_budget(recordings, chunks, 3600 * settings.max_hours, first_ids)
     missing = _times_outside(budget.stored, recordings, chunks)
     ranges = _marked_ranges(recordings, missing)

@@ -10,7 +10,7 @@ from cocon.datasets.registry import list_videos
 from cocon.datasets.split_checks import check_labels
 from cocon.datasets.unlabelled import FEWEST_TESTED, has_report, why_no_accuracy
 from cocon.own.folder.folder_table import unlisted
-from tests.datasets.cases import put
+from tests.datasets.cases import film, put
 
 
 def folder_with(tmp_path: Path, table: str, count: int = 4, **keys: Any) -> FolderDataset:
@@ -45,6 +45,7 @@ def test_every_table_gives_all_videos_of_the_folder(tmp_path: Path, table: str, 
 
 def test_a_link_to_a_test_video_is_not_learned_from(tmp_path: Path) -> None:
     settings = folder_with(tmp_path, "video,label,split\n0.mp4,a,test", 2)
+    film(tmp_path / "v" / "0.mp4", "a")
     (tmp_path / "v" / "link.mp4").symlink_to("0.mp4")
     assert [video.splits["1"] for video in list_videos(settings)] == ["test", "train", ""]
 

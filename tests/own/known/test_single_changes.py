@@ -106,9 +106,12 @@ def test_a_wrong_pair_is_corrected_by_renaming(tmp_path: Path) -> None:
 
 def test_a_dealt_test_clip_without_its_row_is_not_trained_on(tmp_path: Path) -> None:
     user = SmallProject(tmp_path, WITHOUT_SPLIT)
-    del user.takes[4]
+    roles = [video.splits["1"] for video in user.run().videos]
+    tested = roles.index("test")
+    del user.takes[tested]
     user.write_table()
-    assert [video.splits["1"] for video in user.run().videos[:5]] == ["train"] * 4 + [""]
+    roles[tested] = ""
+    assert [video.splits["1"] for video in user.run().videos] == roles
 
 
 def test_new_names_draw_no_other_sample_of_the_hours(tmp_path: Path) -> None:

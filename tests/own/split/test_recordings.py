@@ -110,7 +110,7 @@ def test_copies_stay_on_one_side(tmp_path: Path, caplog: pytest.LogCaptureFixtur
     rows = table_from_folder(tmp_path, is_written=True).rows
     assert len({(Path(row.video).stem[-1], row.group, row.split) for row in rows}) == 8
     assert {row.label for row in rows if row.split == "test"} == {"a", "b"}
-    assert [line for line in caplog.messages if line.startswith("read ")] == ["read 16 of 16 videos"]
+    assert [line for line in caplog.messages if line.startswith("read ")] == ["read 8 of 8 videos"]
 
 
 def test_a_workbook_gives_what_its_author_sees(tmp_path: Path) -> None:

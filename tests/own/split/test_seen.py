@@ -9,15 +9,14 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
 from cocon.own.split.seen import Relatives
 from cocon.video import Span
+from tests.datasets.cases import film
 
 
 @pytest.fixture(autouse=True)
 def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     for name, content in {"a": "A", "b": "B", "backup/a": "A", "backup/b": "B", "c": "C"}.items():
-        path = Path(f"videos/{name}.mp4")
-        path.parent.mkdir(exist_ok=True)
-        path.write_text(content)
+        film(Path(f"videos/{name}.mp4"), content)
 
 
 @pytest.mark.parametrize(
