@@ -1,6 +1,6 @@
 """CPU time of whole commands, over that of another clone of CoCon, such as the last release.
 
-    git worktree add ../former 9d7d8ee1
+    git worktree add ../former COMMIT
     python -m benchmarks.against_clone ../former clips --videos VIDEOS
     python -m benchmarks.against_clone ../former demo
     python -m benchmarks.against_clone ../former plan
@@ -28,15 +28,27 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from benchmarks.growing import ADDED, copy_clips, cpu_seconds_of_children
-from benchmarks.video_files import write
 from cocon.files import videos_below
+from tests.video_files import write
 
 REPOSITORY = Path(__file__).resolve().parent.parent
 RUN = (sys.executable, "-m", "cocon", "run", "videos")
 CLASSES = 10
+ADDED = 5
 
 Figures = dict[str, dict[str, float]]
+
+
+def cpu_seconds_of_children() -> float:
+    """Return the CPU time of all child processes that have been waited for, and of theirs."""
+    times = os.times()
+    return times.children_user + times.children_system
+
+
+def copy_clips(clips: Sequence[Path], source: Path, target: Path) -> None:
+    for clip in clips:
+        (target / clip).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(source / clip, target / clip)
 
 
 @dataclass(frozen=True)

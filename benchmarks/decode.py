@@ -3,7 +3,7 @@
     python -m benchmarks.decode [--quick]
 
 Speed: CPU time in one thread, H.264 in MP4 and MPEG-4 in AVI, 340 x 256 px, RGB frames as arrays; decord and
-torchcodec take part where they are installed. Odd files: the table of ``benchmarks/odd_videos.py`` given to
+torchcodec take part where they are installed. Odd files: the table of ``tests/video/odd_videos.py`` given to
 ``cv2.VideoCapture``, which reports no damage. Damage: bytes of whole files are overwritten at random, and
 every frame that comes out is compared with those of the whole file. The last line is one JSON object;
 ``ratio`` is our speed over that of ``cv2``, the lower of the two formats.
@@ -27,9 +27,9 @@ import cv2
 import numpy as np
 from av.video.reformatter import VideoReformatter
 
-from benchmarks.odd_videos import CASES, Case
-from benchmarks.video_files import moving, twin, write
 from cocon.video import VideoError, decode, open_video
+from tests.video.odd_videos import CASES, Case
+from tests.video_files import moving, twin, write
 
 #: A mean difference between two frames below this many grey levels counts as compression loss.
 CODING = 6

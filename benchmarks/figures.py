@@ -16,21 +16,16 @@ threshold:     the mean error of the recalls that the table of thresholds gives 
 seldom:        how often a class with a true recall above 85 % is called seldom found.
 advised:       how often the report says whether more labels would help.
 ill advised:   how often twice the labels then gain less than 1 point after a yes, or over 3 after a no.
-
-Last run, with --seed 1000: the 95 % intervals contained the true accuracy in at least 93 % of the projects of
-each of the 19 cases, and the advice on more labels was right in 133 of 136 projects.
 """
 
 import argparse
 import json
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 
 import numpy as np
 
-from benchmarks.rare_classes import some_of_each
-from benchmarks.simulated_clips import CASES, VIEW, Case, Clips, World
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation.audit import Audit
@@ -43,6 +38,7 @@ from cocon.evaluation.scores import ClassScores
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import Features
 from cocon.text.terminal import aligned
+from tests.simulated_clips import CASES, VIEW, Case, Clips, World
 
 COLUMNS = (
     *("top-1", "mean", "score", "labels off", "one model", "recall", "precision", "threshold"),
@@ -145,6 +141,20 @@ class Project:
             if counts.precision is not None and alarms_C.any():
                 alarms = counts.found + counts.false_alarms
                 yield "precision", counts.precision - alarms_C[label] / alarms_C.sum(), alarms
+
+
+def some_of_each(
+    labels: Mapping[str, int], sizes: Sequence[int], seed: int | np.random.Generator
+) -> dict[str, int]:
+    """Draw up to ``sizes[c]`` clips of each class c."""
+    counts = Counter[int]()
+    drawn = {}
+    for clip in np.random.default_rng(seed).permutation(list(labels)).tolist():
+        label = labels[clip]
+        counts[label] += 1
+        if counts[label] <= sizes[label]:
+            drawn[clip] = label
+    return drawn
 
 
 def measure(case: Case, seeds: Sequence[int]) -> dict[str, float]:

@@ -9,10 +9,6 @@ later stages have their real size. "Asked" is the memory that a rule declares, w
 
 With --stored, it runs a small project, gives it the shards and the random features of that many clips, and
 repeats each job that reads or writes features. A job is named like its log. The last line is one JSON object.
-
-Last run, on an AMD EPYC: 1,000 clips took 102 CPU s, and 10,000 took 806. Retrieval compares all pairs of
-clips, and so does the classifier while there are fewer clips than features, so these parts grow with the
-square. With --stored 100000, which takes an hour and a half, no job needed more than 6.1 GB.
 """
 
 import argparse

@@ -7,9 +7,6 @@ A server on this machine repeats the video as H.264 with 30 frames/s. ``answers`
 to its answer. For ``megabytes``, after one minute of frames and after all, the server sends as fast as they
 are decoded. With ``--per-person``, the stream shows the middle of the video three times side by side, and an
 answer is that for all persons of a window. The last line is one JSON object.
-
-Last run, with the models of JHMDB on an Intel Xeon at 2.0 GHz: RGB alone gave 12.5 answers a second with a
-delay of 0.10 s, or 3.0 for each of three persons. The default model gave 0.5, with a delay of 2.1 s.
 """
 
 import argparse
@@ -28,9 +25,9 @@ from pathlib import Path
 import av
 import cv2
 import numpy as np
+import psutil
 
 import cocon
-from benchmarks.prediction import processes
 from cocon.inference.live import Answer
 from cocon.video import decode
 
@@ -41,6 +38,10 @@ _BITS_PER_SECOND = 2_000_000
 _FRAMES = 60
 #: The first answers include the loading of the networks.
 _WARM_UP = 3
+
+
+def processes() -> list[psutil.Process]:
+    return [psutil.Process(), *psutil.Process().children(recursive=True)]
 
 
 def encoded(video: Path, copies: int) -> bytes:

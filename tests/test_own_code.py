@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 import torch
 
-from benchmarks.video_files import moving, write
 from cocon.config.schema import Loss, Network
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork
 from tests.test_documents import python_of
+from tests.video_files import moving, write
 from view_extractors.cli import main as extract
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 
-from benchmarks.video_files import moving, write
+from tests.video_files import moving, write
 
 DEMO: dict[str, Any] = {
     "kind": "demo",

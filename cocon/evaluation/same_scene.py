@@ -1,7 +1,7 @@
 """Finds test videos that show the scene of a training video: colours propose pairs, details confirm them.
 
 Details are SIFT keypoints (Lowe 2004) that agree on one shift, rotation and zoom. They are missed from
-another angle, so very close colours count by themselves. ``benchmarks/audit.py`` measures the limits.
+another angle, so very close colours count by themselves. The limits were chosen on JHMDB.
 """
 
 from collections import defaultdict

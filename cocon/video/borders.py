@@ -3,7 +3,6 @@
 Borders are two bars on opposite sides. They have one even shade, nothing moves in them, and they end at a
 straight, sharp edge. A night sky lacks the second bar; a dark room and the background of a depth video lack
 the edge. A few frames tell where they may be, and :mod:`cocon.video.empty_borders` checks that in all frames.
-``benchmarks/borders.py`` counts the borders that are found and missed.
 
 A blurred copy of the video in the place of bars is not found, nor are some bars around very dark videos.
 Depth of more than 8 bit, and a region that the user has named, such as an arena, are left as they are.

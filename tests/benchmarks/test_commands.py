@@ -4,53 +4,25 @@ import json
 import os
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
-from operator import attrgetter
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 import pytest
-import torch
 
-from benchmarks import published
 from cocon.features.clips.table import read_features
 from tests import warm
 from tests.conftest import REPOSITORY
 
-Timed = Callable[[ModuleType, str, Callable[..., object]], dict[str, Any]]
-
 
 def smoke(name: str, *options: str) -> dict[str, Any]:
     """The last line of a benchmark."""
-    measures_processes = name in ("plan", "scaling", "schedule")
+    measures_processes = name in ("scaling", "schedule")
     python = [sys.executable] if measures_processes else warm.python()
     command = [*python, "-m", f"benchmarks.{name}", *(options or ["--smoke"])]
     as_users_run_it = os.environ | {"COCON_PRELOAD": ""}
     done = subprocess.run(command, cwd=REPOSITORY, env=as_users_run_it, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout.splitlines()[-1])
-
-
-@pytest.fixture
-def timed(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Iterator[Timed]:
-    """As :func:`smoke`, in this process and with known times.
-
-    The function of the benchmark that measures does its work; ``clock`` gets its result and its arguments,
-    and says what it has measured.
-    """
-
-    def run(benchmark: ModuleType, measuring: str, clock: Callable[..., object]) -> dict[str, Any]:
-        work = attrgetter(measuring)(benchmark)
-        name = f"{benchmark.__name__}.{measuring}"
-        monkeypatch.setattr(name, lambda *given, **named: clock(work(*given, **named), *given, **named))
-        monkeypatch.setattr("sys.argv", [benchmark.__name__, "--smoke"])
-        benchmark.main()
-        return json.loads(capsys.readouterr().out.splitlines()[-1])
-
-    before = torch.get_num_threads()
-    yield run
-    torch.set_num_threads(before)
 
 
 def test_decode_reports_its_worst_ratio_and_hides_less_damage() -> None:
@@ -70,13 +42,6 @@ def test_flow_compares_methods_that_find_the_same_flow() -> None:
     assert methods["opencv"]["apart"] == 0
     assert methods["exact"]["apart"] < methods["farneback"]["apart"]
     assert methods["exact"]["error"] < 1.05 * methods["opencv"]["error"]
-
-
-@pytest.mark.thorough
-def test_plan_counts_the_jobs_of_every_shard() -> None:
-    found = smoke("plan")
-    assert list(found["curve"]) == [str(found["shards"])] == ["2"]
-    assert found["jobs"] > 3 * found["shards"]  # rgb, flow, and mask with pose; then training
 
 
 def test_shards_are_compared_with_the_best_other_store() -> None:
@@ -106,10 +71,6 @@ def test_gradient_caching_needs_less_memory_than_one_batch_of_all_views() -> Non
     assert found["ratio"] == pytest.approx(1 / found["stage2"]["time"], abs=0.001)
 
 
-def test_published_times_the_search_for_ten_windows(timed: Timed) -> None:
-    assert timed(published, "_best", lambda best, *_: (len(best[1]) / 4, best[1])) == {"ranking_seconds": 2.5}
-
-
 @pytest.mark.thorough
 def test_the_schedule_has_the_work_that_its_estimate_counts() -> None:
     run = smoke("schedule", "--gpus", "1", "--shards", "1", "--seconds", "0.1")["runs"]["1"]
@@ -132,10 +93,3 @@ def test_scaling_repeats_the_jobs_on_more_clips_than_it_extracts(tmp_path: Path)
     assert len(list((tmp_path / "90/videos").rglob("*.mp4"))) == 15
     assert json.loads((results / "model/model.json").read_text())["labelled_videos"] == 90
     assert len(read_features(results / "features/cmc_sync/rgb.h5").ids) == 90
-
-
-@pytest.mark.thorough
-def test_an_archive_is_compared_with_a_larger_one_and_with_its_jobs() -> None:
-    ratios = smoke("archive", "--recordings", "2", "4", "--seconds", "3")["ratio"]
-    assert ratios.keys() == {"one_more", "jobs", "larger_time", "larger_memory"}
-    assert ratios["larger_memory"] == pytest.approx(1, abs=0.5)

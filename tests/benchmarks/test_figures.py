@@ -5,7 +5,7 @@ import json
 import pytest
 
 from benchmarks.figures import main, measure
-from benchmarks.simulated_clips import CASES
+from tests.simulated_clips import CASES
 
 
 @pytest.mark.parametrize("name", ["2, one rare", "5, two clips", "5, two labels"])

@@ -7,11 +7,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.datasets.check import facts_of
 from cocon.video import decode
 from tests.datasets.cases import put, rows_in
+from tests.video_files import write
 
 Check = Callable[..., str]
 TABLE = """\

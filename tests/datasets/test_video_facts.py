@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.odd_videos import CASES, Case
-from benchmarks.video_files import write
 from cocon.config.schema import RgbExtraction
 from cocon.datasets.check import facts_of
 from cocon.datasets.manifest import MISSING, glance
 from cocon.shards import Shard
+from tests.video.odd_videos import CASES, Case
+from tests.video_files import write
 from view_extractors.base import Output
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb

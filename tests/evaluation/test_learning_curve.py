@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.simulated_clips import VIEW, Case, World
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation import label_quality
 from cocon.evaluation.audit import Audit, write_audit
@@ -13,6 +12,7 @@ from cocon.features.clips.table import Features
 from cocon.report.inputs import Inputs
 from cocon.report.sections import labels
 from tests.report.page import shown
+from tests.simulated_clips import VIEW, Case, World
 
 
 def audit_of(sizes: list[int], separation: float = 1, groups: str = "", labelled_one_in: int = 1) -> Audit:

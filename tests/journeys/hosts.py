@@ -10,7 +10,6 @@ from urllib.parse import urlsplit
 
 import av
 
-from benchmarks.video_files import write
 from cocon.datasets.registry import source
 from cocon.files import assets
 from cocon.files.weights import WEIGHTS
@@ -18,6 +17,7 @@ from cocon.renderer.recording import render_recording
 from tests.datasets.cases import zipped
 from tests.datasets.rar import hmdb51_archives, rar
 from tests.http_server import FileServer
+from tests.video_files import write
 
 FRAMES = 4
 #: the modules that name hosts, with the sizes and hashes of their files

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.files import fingerprint
 from cocon.labelling.events.excerpts import Excerpt
 from cocon.labelling.events.marking_page import write_marking_page
@@ -18,6 +17,7 @@ from cocon.video import Span
 from tests.browsers import reload, save, visit
 from tests.labelling.conftest import Results, listed
 from tests.labelling.conftest import results as results
+from tests.video_files import write
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page

@@ -5,11 +5,11 @@ import pickle
 import numpy as np
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.errors import ShardError
 from cocon.shards import ShardSet
 from cocon.video import Span
+from tests.video_files import moving, write
 from view_extractors.cli import main as extract
 
 

@@ -4,9 +4,9 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.video import Footage
 from cocon.video.borders import picture_in, without_borders
+from tests.video_files import moving, write
 
 PICTURE = np.random.default_rng(0).integers(60, 200, (4, 48, 64, 3), np.uint8)
 

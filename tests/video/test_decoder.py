@@ -11,8 +11,12 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.odd_videos import CASES
-from benchmarks.video_files import (
+from cocon.config.schema import RgbExtraction
+from cocon.video import VideoError, decode, open_video
+from cocon.video.decoder import Times
+from cocon.video.pictures import turn_of
+from tests.video.odd_videos import CASES
+from tests.video_files import (
     FRAMES,
     RATE,
     copy_from,
@@ -24,10 +28,6 @@ from benchmarks.video_files import (
     write,
     zero,
 )
-from cocon.config.schema import RgbExtraction
-from cocon.video import VideoError, decode, open_video
-from cocon.video.decoder import Times
-from cocon.video.pictures import turn_of
 from view_extractors.base import Output, Resources
 from view_extractors.pipeline.run import extract
 from view_extractors.rgb.decode import Rgb

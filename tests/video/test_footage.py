@@ -4,9 +4,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.shards.format import FileState
 from cocon.video import Footage, Region, Span, VideoError, decode, duration, frame_times, open_video
+from tests.video_files import write
 
 FRAMES = list(np.random.default_rng(0).integers(256, size=(75, 32, 48, 3), dtype=np.uint8))
 

@@ -4,9 +4,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.timelines.recordings.time_step import frame_seconds
 from cocon.video import Span, open_video
+from tests.video_files import write
 
 
 def shown(path: Path, span: Span | None, fill_gaps: bool = True) -> list[tuple[float, float]]:

@@ -4,8 +4,8 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.video import open_video
+from tests.video_files import moving, write
 
 
 def _hdr(stream):

@@ -7,8 +7,8 @@ import av
 import numpy as np
 import pytest
 
-from benchmarks.odd_videos import CASES, Case
 from cocon.video import open_video
+from tests.video.odd_videos import CASES, Case
 
 FILES = Path(__file__).parent / "files"
 #: frames that FFmpeg gives of each file, all equal to those of the test pattern that was coded

@@ -13,7 +13,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 from PIL import Image
 
-from benchmarks.video_files import moving, silence, turn, write
 from cocon.datasets.manifest import Video
 from cocon.datasets.ranges import RangeColumns
 from cocon.own.tables.ranges import with_ranges
@@ -29,6 +28,7 @@ from cocon.video import (
     picture_delay,
     picture_start,
 )
+from tests.video_files import moving, silence, turn, write
 
 FILES = Path(__file__).parent / "files"
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.video import Span, duration, frame_times, index, open_video, source, whole
+from tests.video_files import write
 
 FRAMES = 1500
 

@@ -10,8 +10,6 @@ import numpy as np
 import pytest
 import torch
 
-from benchmarks import precision
-from benchmarks.video_files import moving, write
 from cocon.errors import AssetError
 from cocon.export.parameters import settings_of
 from cocon.features import text
@@ -22,6 +20,8 @@ from cocon.shards import Shard
 from cocon.training.class_similarity import unit_rows
 from cocon.video import decode
 from tests.tiny_published import DIMENSIONS, SIZE, tiny_model
+from tests.video_files import moving, write
+from tests.view_extractors import precision
 from view_extractors.base import Resources
 from view_extractors.cli import main
 from view_extractors.published import int8

@@ -9,7 +9,6 @@ import numpy as np
 import pytest
 import torch
 
-from benchmarks.video_files import moving, write
 from cocon.config.schema import Clip
 from cocon.config.schema.published import VideoEncoding
 from cocon.errors import AssetError, ConfigError
@@ -20,6 +19,7 @@ from cocon.files.model_config import VIDEO_ENCODERS
 from cocon.shards import Shard, ShardSet
 from cocon.training.class_similarity import unit_rows
 from tests.tiny_published import SIZE, tiny_model, tiny_video_model
+from tests.video_files import moving, write
 from view_extractors.base import Resources
 from view_extractors.cli import main
 from view_extractors.published import video_networks

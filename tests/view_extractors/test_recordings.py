@@ -9,7 +9,6 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.cli import main as cocon
 from cocon.datasets.findings import check_videos
 from cocon.datasets.manifest import read_manifest
@@ -18,6 +17,7 @@ from cocon.shards import Shard, ShardSet
 from cocon.shards.nobody import empty_views
 from cocon.video import decode
 from tests.datasets.cases import put, section
+from tests.video_files import write
 from tests.view_extractors.conftest import texture
 from view_extractors.cli import main
 from view_extractors.flow.base import bytes_to_flow

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.cli import main
 from tests.datasets.public.test_get import ucf_lists, ucf_zip
 from tests.datasets.rar import hmdb51_archives
 from tests.tiny import HMDB51, RECIPE
+from tests.video_files import moving, write
 from tests.workflow.conftest import FEW_VIDEOS, jobs_in, with_keys
 
 

@@ -16,7 +16,6 @@ import pytest
 import yaml
 
 import cocon
-from benchmarks import signals as benchmark
 from cocon.cli import main
 from cocon.training.class_similarity import unit_rows
 from tests.commands.test_run import cocon_run
@@ -169,16 +168,6 @@ def test_a_change_reruns_what_depends_on_it() -> None:
     write_tracks(str(training), [1])
     os.utime(training, ns=(before.st_atime_ns, before.st_mtime_ns))
     assert planned() == {"extract_signals", "pretrain_stage2", "instants", "events"}
-
-
-def test_the_benchmark_has_a_forest_that_works(
-    trained: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setattr("sys.argv", ["signals", str(trained / "results/tracks"), "--labelled=2", "--draws=1"])
-    benchmark.main()
-    figures = json.loads(capsys.readouterr().out.splitlines()[-1])
-    assert all(figures[method]["frame_f1"] > 0.8 for method in benchmark.METHODS)
-    assert benchmark.speed(trained / "results/tracks", trained / "tracks")["played"] == pytest.approx(180)
 
 
 def assert_search_and_export_have_all_views(model: cocon.VideoClassifier, views: dict[str, str]) -> None:

@@ -25,13 +25,13 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
-from benchmarks.video_files import moving, write
 from cocon.config.load import load_config
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.registry import list_videos
 from cocon.shards import Shard
 from tests.slurm.cluster import wait_until
 from tests.tiny import RECIPE, own_videos
+from tests.video_files import moving, write
 from tests.workflow.conftest import (
     FEW_VIDEOS,
     LONG_AGO,

@@ -30,7 +30,7 @@ _CONVERSION_OF_ALL_LAYERS = 2
 EXACT_LAYERS = 4
 """The number of first layers that stay in float32.
 
-Rounding them distorts the features of plain pictures, as ``python -m benchmarks.precision`` shows.
+Rounding them distorts the features of plain pictures, in which the errors of equal tokens add up.
 """
 #: the architectures that are known to need fewer
 _FEWER_EXACT_LAYERS = {"dinov2": 1}

@@ -5,8 +5,8 @@
 3. If some clips have labels, a ridge regression corrects the scores towards these.
 4. Another one learns the resulting soft labels, so that similar clips get the same class.
 
-All four fold into the scalers and the linear layers. The constants were chosen on
-the pairs of places that ``benchmarks/adaptation.py`` measures.
+All four fold into the scalers and the linear layers. The constants were chosen on twelve pairs of places,
+from UR Fall, the FIR Image Action Dataset, UT-Interaction, JHMDB, the demo and Hockey Fights.
 
 Axes: N clips, of which L are labelled; D features; C classes.
 """

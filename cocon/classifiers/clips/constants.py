@@ -4,8 +4,7 @@ Only fitting reads them: a model stores all that its predictions depend on.
 
 "Gain: a / b" is the gain in points of top-1 accuracy on JHMDB (336 training clips) / UT-Interaction (120), by
 cross-validation. It is the mean over one to four labels per class, suggested and random, with balanced and
-imbalanced classes. Standard errors above 0.5 are given. To try another value, compare
-``python -m benchmarks.few_labels RESULTS --folds`` before and after.
+imbalanced classes. Standard errors above 0.5 are given.
 """
 
 # ---- Standardisation
@@ -36,8 +35,7 @@ SAME_SCENE_COSINE = 0.5
 MIN_VIEW_WEIGHT = 0.01
 #: The regression targets of a class are divided by its size raised to this power, which helps rare classes.
 #: A class of JHMDB with 6 clips against 120 then has a recall of 75 % at 2 % false alarms. A power of 0.4
-#: has a little more at 3 %, and equal class weights have less at the same rate of false alarms
-#: (``benchmarks/rare_classes.py``).
+#: has a little more at 3 %, and equal class weights have less at the same rate of false alarms.
 RARITY_POWER = 1 / 3
 #: Features are averaged with those of the flipped clip, unless omitting the flip gains this many standard
 #: errors on held-out training videos. JHMDB keeps the flip, and the test costs 0.3 points with five labels

@@ -1,7 +1,7 @@
 """Measures how the features of a new camera have moved from those of the training, and undoes that.
 
 The mean of the new clips holds both the camera's shift and their mix of classes. So the clips are first
-weighted to resemble the training's mix. ``benchmarks/adaptation.py`` measures the result.
+weighted to resemble the training's mix.
 
 Axes: N clips, K of them that keep a weight, D features, C classes.
 """

@@ -43,7 +43,7 @@ _FAULTY = 0.005
 #: Among pictures, this share may be exceptions, such as a pale or a black clip; from so many clips on, one.
 _EXCEPTIONS = 0.02
 _FEWEST_WITH_EXCEPTION = 8
-#: A magnitude or a contrast may leave the training's range by this factor. See benchmarks/alarms.py.
+#: A magnitude or a contrast may leave the training's range by this factor. It tells g from m/s².
 _FACTOR = 3.0
 #: Grey pictures may leave the training's brightness by so many levels. For depth, that is a distance.
 _BRIGHTNESS = 48

@@ -15,6 +15,5 @@
 If only a few excerpts are annotated, the classifier also pseudo-labels their surroundings and is fitted
 again. That is skipped for brief events and for whole annotated recordings, where it loses accuracy.
 
-No part helps on every data set. ``python -m benchmarks.parts results/<name>`` measures each part on a
-project, and ``constants`` has the values with their reasons.
+No part helps on every data set. ``constants`` has the values with their reasons.
 """

@@ -1,8 +1,7 @@
 """The tuning constants of the classifier of timelines, with their reasons and where they were tried.
 
 They count only while fitting: a classifier stores all that its predictions depend on. Gains and losses are
-points of F1@0.5 on folds of the sets in docs/results.md;
-``benchmarks.parts`` measures each part.
+points of F1@0.5 on folds of the sets in docs/results.md.
 """
 
 #: Seed of every random draw, so that the same table gives the same model.

@@ -5,13 +5,12 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from benchmarks.adaptation import Clips, class_mean, fitted
 from cocon.classifiers.clips.adaptation import UNLABELLED, Adapted, adapt_classifiers
 from cocon.classifiers.clips.domain_shift import matching_weights
 from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.errors import DatasetError
-from tests.classifiers.clips.places import CLASSES, filmed
+from tests.classifiers.clips.places import CLASSES, Clips, class_mean, filmed, fitted
 
 HOME = filmed([20, 20, 20], seed=0)
 THERE = filmed([50, 50, 50], seed=1, elsewhere=True)

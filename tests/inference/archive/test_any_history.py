@@ -15,13 +15,19 @@ import numpy as np
 import pytest
 import yaml
 
-from benchmarks.archive import TINY_RECIPE
 from cocon.inference.archive.store import Store
 from cocon.inference.commands import embed, predict
 from cocon.inference.views.extraction import Extractor, Machine
 from tests.inference.archive.edits import damage, overwrite
 from tests.inference.project import cocon
 
+TWO_STEPS = {"steps": 2, "min_epochs": 0}
+TINY_RECIPE = {
+    "clip": {"framing": "whole"},
+    "network": {"width": 4, "features": 16},
+    "pretraining": {"warmup_steps": 1, "stage1": TWO_STEPS, "stage2": TWO_STEPS},
+    "evaluation": {"pretrainings": ["cpc"], "protocols": ["linear"]},
+}
 FPS = 10
 #: With the chunks of these tests, a recording has three, and a clip is not cut.
 RECORDING_SECONDS = 12

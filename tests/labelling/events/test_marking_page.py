@@ -11,7 +11,6 @@ import numpy as np
 import pytest
 
 import cocon
-from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.config.schema import FolderDataset
 from cocon.labelling.events.excerpts import Excerpt
@@ -24,6 +23,7 @@ from cocon.timelines.recordings.listing import annotated_time
 from cocon.video import Span
 from tests.browsers import double_click, reload, save, visit
 from tests.labelling.test_page import HOSTILE
+from tests.video_files import write
 from tests.workflow.test_observed import SETTINGS, write_tracks
 
 if TYPE_CHECKING:

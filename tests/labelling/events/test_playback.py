@@ -8,7 +8,6 @@ import av
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.errors import ConfigError
 from cocon.labelling.events.excerpts import Excerpt
 from cocon.labelling.events.playback import Playback, prepare_playback
@@ -18,6 +17,7 @@ from cocon.signals.measures import Measures
 from cocon.signals.signal import Signal
 from cocon.video import Span
 from tests.shards.written import write_shard
+from tests.video_files import write
 
 
 def play(folder: Path) -> Playback:

@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.config.load import load_config
 from cocon.datasets.registry import list_videos
 from cocon.own.commands.run_draft import forget_draft
@@ -14,6 +13,7 @@ from cocon.workflow.project import Project
 from cocon.workflow.stages.evaluation import features
 from cocon.workflow.stages.form_jobs import model
 from tests.commands.test_run import CONFIG, cocon_run
+from tests.video_files import moving, write
 
 COMMAND = "recordings", "--table", "actions.csv", "--published-models", "none", "-n"
 

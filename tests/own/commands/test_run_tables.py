@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 from snakemake import cli
 
-from benchmarks.video_files import moving, write
 from cocon.config import kept
 from cocon.config.defaults import defaults_in_use
 from cocon.config.load import load_config
@@ -20,6 +19,7 @@ from cocon.own.commands.run_settings import with_settings_of_targets
 from cocon.own.commands.run_tables import one_table
 from cocon.own.labels.split_lists import splits_of_lists
 from tests.commands.test_run import CONFIG, cocon_run
+from tests.video_files import moving, write
 
 LISTS = [Path("train.txt"), Path("val.txt")]
 

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.config.schema import Columns, FolderDataset
 from cocon.own.folder.listing import list_videos
 from cocon.own.labels.cut_clips import table_of_cut_clips
 from cocon.own.tables.inputs import videos_from
 from cocon.timelines.recordings.rows import has_times
+from tests.video_files import moving, write
 
 TABLE = Path("list.csv")
 FILES = ["videos/fall/-a_1_000010_000020.mp4", "videos/b_0_10.avi", "videos/b_000030_000040.mp4"]

@@ -8,7 +8,6 @@ from typing import NamedTuple
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.config.schema import Clip, FolderDataset
 from cocon.data.clips import ClipDataset
@@ -17,6 +16,7 @@ from cocon.datasets.registry import listing_of
 from cocon.own.partners.review import describe_pairing, files_by_video
 from cocon.own.partners.search import PartnerSearch, ViewSource
 from cocon.registry.encoders import TCN_STEPS
+from tests.video_files import write
 from view_extractors.cli import main as extract
 
 LAYOUTS = (

@@ -5,13 +5,13 @@ import numpy as np
 import pytest
 import yaml
 
-from benchmarks.video_files import write
 from cocon.config import PROGRAM, flat, merged
 from cocon.config.load import load_config, load_settings
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.own.setup.new_project import start_project
 from cocon.own.setup.recipe_choice import PUBLISHED_MODELS
 from cocon.timelines.workflow.events import views_of_steps
+from tests.video_files import write
 
 SLOW, QUICK = "a.mp4,0.2,2,turn\n", "".join(f"a.mp4,{at},{at},hit\n" for at in (0.5, 1, 2))
 

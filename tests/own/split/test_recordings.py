@@ -11,7 +11,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from benchmarks.video_files import write
 from cocon.datasets.findings import check_videos
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.datasets.ranges import overlapping
@@ -22,6 +21,7 @@ from cocon.own.tables.inputs import videos_from
 from cocon.text.times import parse_time
 from cocon.video import Span
 from tests.datasets.cases import dataset, put, refusal, section, zipped
+from tests.video_files import write
 
 SPANS = st.lists(st.tuples(st.integers(0, 30), st.integers(1, 9)), max_size=6)
 

@@ -4,7 +4,6 @@ from typing import Any
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.config.schema import FolderDataset
 from cocon.datasets.check import facts_of
 from cocon.datasets.findings import without_file
@@ -12,6 +11,7 @@ from cocon.errors import DatasetError
 from cocon.own.tables.unobeyed import refuse_unobeyed
 from cocon.timelines.annotations import NONE
 from cocon.timelines.recordings.listing import list_untrimmed
+from tests.video_files import write
 
 LAYOUT = """video,id,x,y,width,height,animal,group
 a.mp4,left,0,0,16,16,m1,litter

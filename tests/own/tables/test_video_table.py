@@ -5,13 +5,13 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.config.schema import Columns
 from cocon.datasets.manifest import Video
 from cocon.datasets.preview import preview
 from cocon.errors import DatasetError
 from cocon.own.tables.inputs import videos_from
 from cocon.video import Footage
+from tests.video_files import write
 
 
 @pytest.fixture(autouse=True)

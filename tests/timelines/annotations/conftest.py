@@ -2,9 +2,9 @@ import shutil
 
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.config.schema import Columns
 from cocon.timelines.annotations import read_annotations
+from tests.video_files import moving, write
 
 
 @pytest.fixture(scope="session")

@@ -4,10 +4,10 @@ import numpy as np
 import pytest
 from sklearn.metrics import cohen_kappa_score
 
-from benchmarks.video_files import moving, write
 from cocon.config.schema import FolderDataset
 from cocon.timelines.evaluation.agreement import agreement_of
 from cocon.timelines.evaluation.summary import agreement_table
+from tests.video_files import moving, write
 
 
 @pytest.fixture

@@ -1,20 +1,16 @@
 """Motifs of made-up features, in which each behaviour adds a direction of its own to noise."""
 
-import json
 from collections.abc import Mapping
 from dataclasses import replace
-from pathlib import Path
 
 import numpy as np
 import pytest
 
-from benchmarks import motifs as benchmark
 from cocon.timelines.features.components import Projection, StepFeatures
 from cocon.timelines.features.presence import ABSENT, MOVING
 from cocon.timelines.motifs import pieces
 from cocon.timelines.motifs.discovery import find_motifs
 from cocon.timelines.motifs.result import Motifs
-from cocon.timelines.recordings.events import Event, write_events
 
 #: A script has a letter for each bout of so many seconds; "-" is an empty scene, and "B" is nearly "b".
 BOUT = 12
@@ -99,23 +95,3 @@ def test_the_lack_of_a_sensor_is_no_motif() -> None:
 def test_a_recording_without_any_change_has_one_motif(script: str) -> None:
     motifs, _ = find_motifs(features_for({"day1": script}, noise=0), 99, {})
     assert motifs.headline() == "1 motif in 12 s of 1 recording, which is too little or too uniform for 99"
-
-
-def test_the_benchmark_matches_motifs_and_classes_once_for_all_recordings(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    for view, features in features_for(SCRIPTS).items():
-        features.write(tmp_path / "instants" / f"{view}.npz")
-    rows = []
-    for name, script in SCRIPTS.items():
-        labels = script.translate(str.maketrans("abc", "xyz" if name == "day3" else "zxy"))
-        rows += [
-            Event(name, n * BOUT, (n + 1) * BOUT, label, "train", name) for n, label in enumerate(labels)
-        ]
-    write_events(tmp_path / "events.csv", rows)
-    monkeypatch.setattr("sys.argv", ["motifs", str(tmp_path), "--seeds", "1"])
-    benchmark.main()
-    figures = json.loads(capsys.readouterr().out.splitlines()[-1])
-    assert figures["motifs"] == 3
-    assert figures["frame_accuracy"] == pytest.approx(2 / 3, abs=0.03)
-    assert figures["f1"] == pytest.approx(15 / 22, abs=0.03)

@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 
 from benchmarks.arena import Arena, Event
-from benchmarks.video_files import write
 from cocon.config.schema import Clip
 from cocon.data.framing import zoom_of
 from cocon.datasets.manifest import Video
@@ -14,6 +13,7 @@ from cocon.inference.views.extraction import Extractor, Machine
 from cocon.timelines.features.encode import step_features
 from cocon.timelines.prediction.doubts import about_subject
 from cocon.timelines.prediction.subject import outlines_of, subject_of
+from tests.video_files import write
 
 CLIP = Clip(framing="mask", frames_per_block=1, crop={"flow": 24})
 VIEWS = {

@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.errors import ConfigError, DatasetError
 from cocon.timelines.annotations import NONE
 from cocon.timelines.prediction.true_events import true_events
+from tests.video_files import moving, write
 
 TRAINING = {"columns": {"label": ["Art"], "unit": "ms"}, "unmarked": "unknown"}
 ALIKE = "video,start,end,Art,class\na.mp4,1000,2000,rear,calm"

@@ -5,7 +5,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.config.schema import Clip, FolderDataset
 from cocon.data.clips import ClipDataset
 from cocon.datasets.manifest import write_manifest
@@ -14,6 +13,7 @@ from cocon.shards import ShardSet
 from cocon.timelines.features.components import Projection, StepFeatures
 from cocon.timelines.recordings.listing import list_untrimmed
 from cocon.timelines.recordings.observed_review import describe_view, doubts_about_view
+from tests.video_files import write
 from view_extractors.cli import main as extract
 
 

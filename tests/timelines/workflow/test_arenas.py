@@ -6,11 +6,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.video import decode
 from tests.commands.test_run import cocon_run
 from tests.timelines.workflow.test_events import RUN, SETTINGS, film
+from tests.video_files import write
 
 pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("warm_python")]
 

@@ -11,7 +11,6 @@ import numpy as np
 import pytest
 
 import cocon
-from benchmarks.video_files import write
 from cocon.cli import main
 from cocon.evaluation.ablation import read_ablation
 from cocon.features.clips.table import read_features
@@ -24,6 +23,7 @@ from cocon.own.known.set_aside import read_set_aside
 from cocon.own.tables.inputs import videos_from
 from tests.commands.test_run import cocon_run
 from tests.tiny_published import tiny_model
+from tests.video_files import write
 
 pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("warm_python")]
 

@@ -4,7 +4,6 @@ import numpy as np
 import pytest
 import yaml
 
-from benchmarks.video_files import write
 from cocon.config import PROGRAM
 from cocon.config.load import load_config
 from cocon.own.commands.run_folder import describe_folder
@@ -13,6 +12,7 @@ from cocon.own.setup.new_project import start_project
 from cocon.timelines.recordings.time_step import time_step_of
 from tests.releases.archives import begin_with
 from tests.timelines.classifier.made_up import Marked, rows_of
+from tests.video_files import write
 
 CONFIG = PROGRAM / "config.yaml"
 SLOW = [(at, at + 4.0, "groom") for at in range(0, 80, 10)]

@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 
 from benchmarks.arena import Arena, Event
-from benchmarks.video_files import moving, write
 from cocon.config.schema import MaskExtraction
 from cocon.shards import Shard
 from cocon.video import Span
+from tests.video_files import moving, write
 from view_extractors.base import Output
 from view_extractors.mask.motion import MotionMask
 from view_extractors.mask.scene import Scene

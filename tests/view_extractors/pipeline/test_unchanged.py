@@ -7,12 +7,12 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.video_files import RATE, moving, write
 from cocon.registry.views import FLOW_ZERO
 from cocon.shards import Shard
 from cocon.video import Instant
 from cocon.video.unchanged import with_repeats
 from tests.tiny_published import tiny_model
+from tests.video_files import RATE, moving, write
 from tests.view_extractors.test_fps import views
 from view_extractors.base import Once
 from view_extractors.cli import main

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.shards import shard_of
 from cocon.shards.reader import verify
 from cocon.workflow.project import Project
@@ -14,6 +13,7 @@ from cocon.workflow.stages.one_pass import choose_views
 from cocon.workflow.stages.resources import Gpus
 from tests import tiny
 from tests.tiny_published import tiny_model
+from tests.video_files import moving, write
 from tests.workflow.conftest import FEW_VIDEOS, MINE, VIEWS, Workflow, config_with, document_with, jobs_in
 
 RULE = "extract_in_one_pass"

@@ -15,7 +15,7 @@ from typing import Literal
 
 import numpy as np
 
-from benchmarks.video_files import (
+from tests.video_files import (
     FRAMES,
     RATE,
     copy_from,

@@ -1,12 +1,8 @@
 """The cosine between the pinned models in a quick precision and in float32, on frames that are hard for it.
 
 Rounding errors cancel over the tokens of an ordinary frame. Where many tokens are equal, they add up.
-Each figure is the smallest cosine of any frame or time step. V-JEPA 2 takes some CPU minutes.
-
-Last run, in int8 on an Intel Xeon: 0.992 for X-CLIP, 0.996 for DINOv2 and 0.997 for V-JEPA 2.
 """
 
-import argparse
 import json
 from collections.abc import Sequence
 
@@ -42,24 +38,10 @@ def hard_clips() -> dict[str, np.ndarray]:
             frame[top : top + height, left : left + width] = cv2.resize(part, (width, height))
         return clip_THWC
 
-    def on_plain(colour: tuple[int, int, int]) -> np.ndarray:
-        clip_THWC = np.full((_FRAMES, _SIDE, _SIDE, 3), colour, np.uint8)
-        for step, frame in enumerate(clip_THWC):
-            frame[94:130, 35 + 5 * step : 71 + 5 * step] = subject
-        return clip_THWC
-
-    ordinary = pan(_SIDE, _SIDE)
-    return {
-        "ordinary": ordinary,
-        "upright between bars": pan(_SIDE, 70),
-        "wide between bars": pan(94, _SIDE),
-        "on white": on_plain((255, 255, 255)),
-        "on black": on_plain((0, 0, 0)),
-        "on grey": on_plain((128, 128, 128)),
-        "on green": on_plain((0, 177, 64)),
-        "dark": ordinary // 16,
-        "grey": ordinary.mean(3, keepdims=True).astype(np.uint8).repeat(3, 3),
-    }
+    on_grey_THWC = np.full((_FRAMES, _SIDE, _SIDE, 3), 128, np.uint8)
+    for step, frame in enumerate(on_grey_THWC):
+        frame[94:130, 35 + 5 * step : 71 + 5 * step] = subject
+    return {"upright between bars": pan(_SIDE, 70), "on grey": on_grey_THWC}
 
 
 def vectors(model: str, precision: str, clip_THWC: np.ndarray) -> np.ndarray:
@@ -71,26 +53,11 @@ def vectors(model: str, precision: str, clip_THWC: np.ndarray) -> np.ndarray:
     return unit_rows(np.array([*extractor.process(list(clip_THWC)), *extractor.finish()], np.float32))
 
 
-def cosines(model: str, precision: str, names: Sequence[str] = ()) -> dict[str, float]:
-    """Return the smallest cosine with float32 in each of the named clips, or in all."""
+def cosines(model: str, precision: str, names: Sequence[str]) -> dict[str, float]:
+    """Return the smallest cosine with float32 in each of the named clips."""
     clips = hard_clips()
     smallest = {}
-    for name in names or clips:
+    for name in names:
         cosines_T = (vectors(model, precision, clips[name]) * vectors(model, "float32", clips[name])).sum(1)
         smallest[name] = round(float(cosines_T.min()), 4)
     return smallest
-
-
-def main() -> None:
-    """Print one JSON object."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument(
-        "models", nargs="*", default=ROUNDED, help="default: the pinned models that have int8"
-    )
-    parser.add_argument("--precision", default="auto", help="the value of extraction.published.precision")
-    args = parser.parse_args()
-    print(json.dumps({model: cosines(model, args.precision) for model in args.models}))
-
-
-if __name__ == "__main__":
-    main()
