@@ -11,7 +11,7 @@ from cocon.commands.plugin_option import add_plugin_option, load_for_command, wi
 from cocon.commands.single_stage import keeping_users_files
 from cocon.errors import CoConError
 from cocon.files.addresses import Address, without_secrets
-from cocon.machine.exit_status import EXIT_STATUS, run
+from cocon.machine.exit_status import run
 from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, STUDIES, WORKFLOW_STEPS, all_commands
 from cocon.text.messages import Parser, of_command
 from cocon.text.repeated_options import uses_of_options, warn_of_replaced
@@ -24,24 +24,19 @@ _EVERYWHERE = ("predict", "embed", "search", "suggest", "download", "shards")
 _OF_NEW_VIDEOS = ("predict", "embed", "search", "adapt")
 _START = """To begin, with a folder for each class in videos/:
   cocon run videos/
-  cocon predict new.mp4 --model results/videos/model --timeline
-`cocon COMMAND --help` lists the options of a command."""
+  cocon predict new.mp4 --model results/videos/model --timeline"""
 
 
 def _overview() -> str:
-    """Return the help text that lists the commands by group, which argparse cannot do."""
+    """Return the help text that lists the commands by group. The workflow's steps are only named."""
     commands = all_commands()
-    width = max(map(len, commands))
-    sections = []
-    for heading in (DAILY_USE, STUDIES, DATA_AND_HARDWARE, WORKFLOW_STEPS):
-        lines = [
-            f"  {name:{width}} {command.summary}"
-            for name, command in commands.items()
-            if command.heading == heading
-        ]
+    sections = [_ABOUT, _START]
+    for heading in (DAILY_USE, STUDIES, DATA_AND_HARDWARE):
+        lines = [f"  {name:10}{each.summary}" for name, each in commands.items() if each.heading == heading]
         sections.append("\n".join([f"{heading}:", *lines]))
-    daily, *others = sections
-    return "\n\n".join([_ABOUT, daily, _START, *others])
+    steps = ", ".join(name for name, command in commands.items() if command.heading == WORKFLOW_STEPS)
+    more = f"`cocon COMMAND --help` explains a command. {WORKFLOW_STEPS} are commands too: {steps}."
+    return "\n\n".join([*sections, more])
 
 
 def build_parser(chosen: str | None) -> argparse.ArgumentParser:
@@ -50,19 +45,19 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
         prog="cocon",
         usage="cocon [-h] [--version] [-v | -q] COMMAND ...",
         description=_overview(),
-        epilog=EXIT_STATUS,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("--version", action="version", version=f"cocon {__version__}")
+    parser.add_argument(
+        "--version", action="version", version=f"cocon {__version__}", help="print the release"
+    )
     subparsers = parser.add_subparsers(
         prog="cocon", dest="command", required=True, metavar="COMMAND", help=argparse.SUPPRESS
     )
     commands = all_commands()
     for name in [chosen] if chosen in commands else commands:
-        subparser = subparsers.add_parser(name, formatter_class=argparse.RawDescriptionHelpFormatter)
+        subparser = subparsers.add_parser(name)
         if name == chosen:
             module = importlib.import_module(commands[name].module)
-            subparser.description = (module.__doc__ or "").replace("``", "`")
+            subparser.description = module.__doc__
             module.add_arguments(subparser)
             add_plugin_option(subparser, name)
             subparser.set_defaults(run=module.run)

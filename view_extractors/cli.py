@@ -1,27 +1,25 @@
-"""Views of videos: rgb frames, optical flow, person masks and poses, one HDF5 file per view.
+"""Extract views of videos: frames, optical flow, person masks and poses, in one HDF5 file per view.
 
-Every video is decoded once, in a stream; decoding, inference and writing run at the same time. A row per
-video says whether it is ok, repaired (what is missing) or skipped (why).
+A row per video says whether it is ok, repaired or skipped. The same command resumes after a stop.
 
-Rotation, mirroring and the declared colour range are applied. A video with a lower rate than --fps keeps all
-its frames. TIFF frames of 32 or 64 bits are read as depth of up to 65 m, in metres or millimetres. A range of
-a raw stream without a container may have to be decoded from the file's beginning, which a container avoids:
-ffmpeg -i in.hevc -c copy out.mp4
+Examples:
+    view-extractors flow videos/ --output flow.h5
+    view-extractors pose videos/ --output pose.h5 --also mask mask.h5
+
+Every video is decoded once, in a stream; decoding, inference and writing run at the same time.
 """
 
 import argparse
 import contextlib
 import importlib.util
 import math
-from collections.abc import Callable, Collection, Iterator, Sequence
-from functools import partial
+from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
 from typing import Any
 
 from pydantic import BaseModel
 
 from cocon import system
-from cocon.config.schema import Extraction
 from cocon.config.schema.extraction import DECODING, MAX_FAILED_FRACTION
 from cocon.datasets.known.original_times import use_original_states
 from cocon.datasets.manifest import PICTURES_PREFIX, Video
@@ -50,22 +48,24 @@ from view_extractors.registry import default_backend, extractor_of, section_of, 
 from view_extractors.scoring import check, comparison
 from view_extractors.scoring.score import score
 
-_EXAMPLES = """examples:
-  view-extractors flow my.mp4 --output flow.h5
-  view-extractors flow videos/ --output flow.h5 --settings '{backend: dis, short_side: 120}'
-  view-extractors pose videos/ --output pose.h5 --also mask mask.h5
-  view-extractors published videos/ --output xclip.h5 --also dinov2 dinov2.h5
-  view-extractors rgb --manifest manifest.csv --shard 3 --shards 12 --output 00003.h5
-  view-extractors estimate --dataset kinetics400 --cores 64
+#: By view, the settings in the second example of its help.
+_EXAMPLE_SETTINGS = {
+    "flow": "{backend: dis}",
+    "mask": "{backend: motion}",
+    "pose": "{backend: blazepose}",
+    PUBLISHED: "{model: dinov2}",
+}
+_BACKENDS = """List the backends of each view, and how to install the missing ones.
+
+Examples:
+    view-extractors backends
+    COCON_PLUGINS=mine.py view-extractors backends
 """
-_SETTINGS = "settings (--settings '{key: value, ...}'), with their defaults:"
-_EXIT = """exit status:
-  0    done
-  1    a bug, with a traceback and the video; finished videos are kept
-  2    an error that you can fix; the message says how
-  130  stopped by Ctrl-C; the same command resumes after the finished videos
-  141  the reader of the output has closed the pipe (`| head`)
-  143  stopped by SIGTERM; resumes in the same way
+_SCORE = """Score shards against the demo's ground truth.
+
+Examples:
+    view-extractors score --shards results/demo/shards --truth data/demo/truth
+    view-extractors score --shards shards --truth truth --output scores.json
 """
 
 
@@ -89,96 +89,58 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def build_parser() -> argparse.ArgumentParser:
     """Build the argument parser. Its help is the same on every machine, since the manual shows it."""
-    raw_formatter = argparse.RawDescriptionHelpFormatter
-    epilog = "\n".join([_views_overview(), "", _EXAMPLES, _EXIT])
-    parser = Parser("view-extractors", description=__doc__, epilog=epilog, formatter_class=raw_formatter)
-    parser.add_argument("--version", action="version", version=f"view-extractors {__version__}")
-    commands = parser.add_subparsers(required=True, metavar="COMMAND")
-    add = partial(commands.add_parser, formatter_class=raw_formatter)
+    parser = Parser("view-extractors", description=__doc__, epilog=_views_overview())
+    release = f"view-extractors {__version__}"
+    parser.add_argument("--version", action="version", version=release, help="print the release")
+    add = parser.add_subparsers(prog=parser.prog, required=True, metavar="COMMAND").add_parser
     for view in (*BACKENDS, PUBLISHED):
-        text = _description(view)
-        epilog = "\n".join([_SETTINGS, *_settings_help(section_of(view)), "", _EXIT])
-        _add_view(add(view, help=text, description=text, epilog=epilog), view)
+        about = _description(view)
+        _add_view(add(view, help=about, description=about + _examples(view), epilog=_settings(view)), view)
     estimating = add("estimate", help=estimate.HELP, description=estimate.__doc__)
     estimate.add_arguments(estimating)
     _add_fps(estimating)
     _add_device(estimating.add_argument_group("machine").add_argument)
-    add("backends", help="list backends, and how to install the missing ones").set_defaults(run=_backends)
+    about = "list backends, and how to install the missing ones"
+    add("backends", help=about, description=_BACKENDS).set_defaults(run=_backends)
     comparing = add("compare", help=comparison.HELP, description=comparison.__doc__)
     comparison.add_arguments(comparing)
     _add_device(comparing.add_argument_group("machine").add_argument)
     checking = add("check", help=check.HELP, description=check.__doc__)
     check.add_arguments(checking)
     _add_device(checking.add_argument_group("machine").add_argument)
-    _add_score(add("score", help="score shards against the demo's ground truth"))
+    _add_score(add("score", help="score shards against the demo's ground truth", description=_SCORE))
     return parser
 
 
 def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
     parser.set_defaults(run=_extract_all, view=view)
-    videos = parser.add_argument_group("videos").add_argument
-    videos(
-        "videos",
-        nargs="*",
-        type=Path,
-        metavar="VIDEO",
-        help="a video or a folder of numbered images (its id is its name without the suffix), or a folder "
-        "of videos (the ids are the paths below it)",
-    )
-    videos(
-        "--manifest",
-        type=Path,
-        help="CSV table with the columns id and path, and start and end (s) for ranges, instead of VIDEO ...",
-    )
-    videos("--shard", type=int, default=0, metavar="K", help="extract part K of the videos (from 0)")
-    videos("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")
-    videos(
-        "--max-failed-fraction",
-        type=float,
-        default=MAX_FAILED_FRACTION,
-        metavar="F",
-        help="write the shard if at most this fraction of its videos failed (default %(default)s)",
-    )
-    views = parser.add_argument_group("views").add_argument
-    views("--output", type=Path, required=True, help="the HDF5 file to write")
+    add = parser.add_argument
+    about = "videos, folders of videos, or folders of numbered images"
+    add("videos", nargs="*", type=Path, metavar="VIDEO", help=about)
+    add("--manifest", type=Path, help="in their place, a CSV of id, path and perhaps start, end")
+    add("--shard", type=int, default=0, metavar="K", help="extract part K of the videos (from 0)")
+    add("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")
+    about = "share of videos that may fail (default %(default)s)"
+    add("--max-failed-fraction", type=float, default=MAX_FAILED_FRACTION, metavar="F", help=about)
+    add("--output", type=Path, required=True, help="the HDF5 file to write")
     if view == PHOTOGRAPH:
-        views(
+        about = "store another camera's frames, as the view NAME.video"
+        add(
             "--second-video",
             dest="view",
             type=lambda name: name + SECOND_VIDEO,
             default=argparse.SUPPRESS,
             metavar="NAME",
-            help="store the frames of another camera, as the view NAME.video",
+            help=about,
         )
-    views(
-        "--remember",
-        action="store_true",
-        help="keep a hidden link to the output, from which the next run copies unchanged videos; for "
-        "workflows that remove outputs before they run a job again",
-    )
-    views(
-        "--ahead",
-        action="store_true",
-        help="extract the videos that the outputs lack, but leave it to a later command to write each output",
-    )
-    views(
-        "--then",
-        nargs=2,
-        action="append",
-        default=[],
-        metavar=("MANIFEST", "NAME"),
-        help="then extract another manifest, into a file of this name beside each output; may be repeated",
-    )
-    views("--settings", default="{}", metavar="JSON", help="JSON or YAML, or a file (see below)")
-    views(
-        "--also",
-        nargs=2,
-        action="append",
-        default=[],
-        metavar=("VIEW", "OUTPUT"),
-        help="write another view in the same pass; views that share a network run it once; may be repeated",
-    )
-    views(
+    add("--remember", action="store_true", help="let the next run copy unchanged videos from a hidden link")
+    add("--ahead", action="store_true", help="extract, but leave the writing to a later command")
+    about = "next, extract MANIFEST into a file NAME; repeatable"
+    add("--then", nargs=2, action="append", default=[], metavar=("MANIFEST", "NAME"), help=about)
+    add("--settings", default="{}", metavar="JSON", help="JSON or YAML, or a file (see below)")
+    about = "write another view in the same pass; repeatable"
+    add("--also", nargs=2, action="append", default=[], metavar=("VIEW", "OUTPUT"), help=about)
+    add(
         "--also-settings",
         nargs=2,
         action="append",
@@ -188,40 +150,33 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
     )
     _add_fps(parser)
     _add_reading(parser)
-    parser.add_argument("--brighten", action="store_true", help="amplify dark frames, for all views")
+    parser.add_argument("--brighten", action="store_true", help="amplify dark frames")
     parser.add_argument(
         "--as-displayed",
         action="store_true",
-        help="tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit to the "
-        "range that it uses, for all views",
+        help="tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit to "
+        "the range that it uses",
     )
-    for key in ("skip_unchanged", "scale_early", "fill_gaps", "cut_borders"):
-        about = Extraction.model_fields[key].description
-        parser.add_argument(f"--{key.replace('_', '-')}", action="store_true", help=about)
-    machine = parser.add_argument_group("machine").add_argument
-    machine(
-        "--threads",
-        type=int,
-        default=available_cores(),
-        metavar="N",
-        help="CPU threads of the network; decoding and writing have their own threads, but with 1 the "
-        "stages take turns on one core, unless the network is on a GPU (default: all cores)",
-    )
-    _add_device(machine)
-    machine(
-        "--speeds",
-        type=output_file,
-        metavar="JSON",
-        help="afterwards, time the backends as `estimate` does, and write their speeds and the machine here",
-    )
+    for option, about in (
+        ("--skip-unchanged", "give a frame that shows nothing new the previous results"),
+        ("--scale-early", "scale large frames to 240 px while they are decoded"),
+        ("--fill-gaps", "repeat a frame where the camera has dropped the next"),
+        ("--cut-borders", "cut off borders that are always empty, such as black bars"),
+    ):
+        parser.add_argument(option, action="store_true", help=about)
+    about = "CPU threads of the network (default: all cores)"
+    add("--threads", type=int, default=available_cores(), metavar="N", help=about)
+    _add_device(add)
+    about = "afterwards, time the backends, and write their speeds"
+    add("--speeds", type=output_file, metavar="JSON", help=about)
 
 
 def _add_reading(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--frame-rate", type=float, metavar="F", help="frames per second of image folders (default 25)")
     add("--timestamps", action="store_true", help="place images by the Unix timestamps in their names")
-    add("--series", metavar="WORD", help="in a folder, read only the images with this word in their names")
-    about = "one scale for all videos in grey of more than 8 bit, as 16-bit values"
+    add("--series", metavar="WORD", help="read only a folder's images with this word in their names")
+    about = "one scale for all grey of more than 8 bit"
     add("--grey-levels", type=int, nargs=2, metavar=("BLACK", "WHITE"), help=about)
 
 
@@ -240,24 +195,14 @@ def _add_fps(parser: argparse.ArgumentParser) -> None:
             raise ValueError(text)
         return float(text)
 
-    about = "frames per second that are stored, the same ones in every view (default 0: all)"
+    about = "frames per second that are stored (default 0: all)"
     parser.add_argument("--fps", type=rate, default=0.0, metavar="F", help=about)
 
 
 def _add_device(add: Callable[..., object]) -> None:
-    add(
-        "--device",
-        choices=("auto", "cpu", "cuda"),
-        default="auto",
-        help="device of the networks; auto (the default): a GPU if there is one",
-    )
-    add(
-        "--batch-size",
-        type=int,
-        metavar="B",
-        help="frames that a network processes at once (default: 64 on a GPU, else 16); fewer if frames are "
-        "large, and halved if the GPU's memory is too small",
-    )
+    about = "where networks run (auto: a GPU if possible)"
+    add("--device", choices=("auto", "cpu", "cuda"), default="auto", help=about)
+    add("--batch-size", type=int, metavar="B", help="frames at once, at most (default: 64 on a GPU, else 16)")
 
 
 def _extract_all(options: argparse.Namespace) -> None:
@@ -373,12 +318,22 @@ def _description(view: str) -> str:
     return (section_of(view).__doc__ or "").partition("\n")[0]
 
 
+def _examples(view: str) -> str:
+    """Return the two examples in the help of a view."""
+    settings = _EXAMPLE_SETTINGS.get(view, "{short_side: 96}")
+    return f"""
+
+Examples:
+    view-extractors {view} my.mp4 --output {view}.h5
+    view-extractors {view} videos/ --output {view}.h5 --settings '{settings}'"""
+
+
 def _views_overview() -> str:
     """Return the part of the help that lists each view with its backends."""
-    lines = ["views and their backends (*: default; `view-extractors backends` says which are installed):"]
+    lines = ["Backends (*: default):"]
     for view, backends in BACKENDS.items():
         names = [f"{name}*" if name == default_backend(view) else name for name in backends]
-        lines += [f"  {view:<6} {_description(view)}", f"  {'':<6} {', '.join(names)}"]
+        lines.append(f"  {view:<6} {', '.join(names)}")
     return "\n".join(lines)
 
 
@@ -402,14 +357,10 @@ def _runs_on(entry: Backend, missing: bool) -> str:
     return "GPU or CPU" if missing or importlib.util.find_spec("torch") else "CPU; GPU with torch"
 
 
-def _settings_help(section: type[BaseModel], indent: str = "  ") -> Iterator[str]:
-    """Yield a line of help for each key of a view's settings, with its default and meaning."""
-    for name, field in section.model_fields.items():
-        default = field.default
-        key = field.alias or name
-        if isinstance(default, BaseModel):
-            yield f"{indent}{key}:"
-            yield from _settings_help(type(default), indent + "  ")
-        else:
-            text = f"{indent}{key}: {default}"
-            yield f"{text:<34} {field.description or ''}".rstrip()
+def _settings(view: str) -> str:
+    """Return the paragraph that names the keys of a view's settings, with their defaults."""
+    keys = [
+        f"{field.alias or name}: {'{...}' if isinstance(field.default, BaseModel) else field.default}"
+        for name, field in section_of(view).model_fields.items()
+    ]
+    return f"Settings, which the manual explains under extraction.{view}: {', '.join(keys)}."

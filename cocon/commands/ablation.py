@@ -1,16 +1,8 @@
-"""``cocon ablation``: compare several pretrainings over several seeds and splits.
+"""Compare pretrainings over several seeds and splits, or print such a comparison.
 
-A path may be a pattern of several files: ``evaluation/{cpc,cocon}/rgb/linear_split1.json``.
-
-In a sweep of views, sensors and other observed views are in every set. A set of one view has no row for a
-method that only compares views, such as cmc_sync. A dataset that is based_on another, as hmdb51_improved is
-on hmdb51, may list a view that the other lacks. The other dataset extracts that view, so the view's keys
-under extraction belong in its recipe.
-
-In a sweep of labels, the videos that are not drawn lose their labels before anything is fitted or chosen.
-Retrieval searches only the drawn videos, and fine-tuning keeps its epochs, so it takes fewer steps.
-Recordings cannot sweep labels, and neither can a pretraining that chooses its epoch by labels (best_by:
-probe).
+Examples:
+    cocon ablation --show results/hmdb51/ablation_methods.json
+    cocon ablation --metrics 'evaluation/{cpc,cocon}/rgb/linear_split1.json' --output a.json --csv a.csv
 """
 
 import argparse

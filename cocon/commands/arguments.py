@@ -32,51 +32,35 @@ _SHARDS = "folder with one folder of shards per view"
 def add_shards(parser: argparse._ActionsContainer, *, required: bool = True, help: str = _SHARDS) -> None:
     """Declare ``--shards`` and ``--shard-count``."""
     parser.add_argument("--shards", type=Path, required=required, help=help)
-    parser.add_argument(
-        "--shard-count",
-        type=positive_number,
-        metavar="N",
-        help="number of shards per view: reads 00000.h5 and so on, ignores other files; default: all files",
-    )
+    about = "shards to read per view (default: all)"
+    parser.add_argument("--shard-count", type=positive_number, metavar="N", help=about)
 
 
-def add_device(parser: argparse.ArgumentParser, *, threads: str = "threads of this process") -> None:
+def add_device(parser: argparse.ArgumentParser, *, threads: str = "CPU threads") -> None:
     """Declare ``--device`` and ``--threads``; ``threads`` is the help text of the latter."""
-    parser.add_argument(
-        "--device",
-        choices=("auto", "cpu", "cuda"),
-        default="auto",
-        help="where networks run; auto (the default): on a GPU if there is one",
-    )
-    parser.add_argument("--threads", type=int, help=threads)
+    about = "where networks run (auto: a GPU if possible)"
+    parser.add_argument("--device", choices=("auto", "cpu", "cuda"), default="auto", help=about)
+    parser.add_argument("--threads", type=int, metavar="N", help=threads)
 
 
 def add_batch_size(parser: argparse.ArgumentParser) -> None:
     """Declare ``--batch-size``, for commands that run networks without training them."""
-    parser.add_argument("--batch-size", type=int, default=16, help="windows per forward pass of our encoders")
+    parser.add_argument(
+        "--batch-size", type=int, default=16, metavar="N", help="windows that our encoders take at once"
+    )
 
 
 def add_workers(parser: argparse._ActionsContainer) -> None:
-    """Declare ``--workers``, for commands that encode shards."""
-    parser.add_argument(
-        "--workers",
-        type=_workers,
-        default="auto",
-        metavar="N",
-        help="processes that decode; 0: this process; auto (the default): on a GPU one fewer than the "
-        "threads, else 0",
-    )
+    """Declare ``--workers``. With 0 this process decodes; auto is 0 on a CPU, and on a GPU threads - 1."""
+    about = "processes that decode (default: auto)"
+    parser.add_argument("--workers", type=_workers, default="auto", metavar="N", help=about)
 
 
 def add_interpreters(parser: argparse.ArgumentParser) -> None:
     """Declare ``--interpreter``, and prepare the parser for :func:`warn_if_given`."""
+    about = "a backend's own Python; repeatable"
     parser.add_argument(
-        "--interpreter",
-        nargs=2,
-        action=AppendByKey,
-        default=[],
-        metavar=("BACKEND", "PYTHON"),
-        help="Python of the environment of a backend; may be repeated",
+        "--interpreter", nargs=2, action=AppendByKey, default=[], metavar=("BACKEND", "PYTHON"), help=about
     )
     parser.set_defaults(default_of=parser.get_default)
 
@@ -135,7 +119,7 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
     add("--features", required=True, nargs="+", metavar="VIEW=FILE", help="features of the same encoders")
     add("--split", required=True, help="split whose test videos are compared")
     add_left_out(parser)
-    add("--seed", type=int, default=0, help="seed of the encoders, recorded in the output")
+    add("--seed", type=int, default=0, help="seed of the encoders, for the record")
     add("--output", required=True, type=output_file, help=".json")
 
 

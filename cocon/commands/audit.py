@@ -1,20 +1,14 @@
-"""``cocon audit``: duplicates between training and test videos, likely label errors, and a learning curve.
+"""Find duplicates between training and test, and shortcuts that give a class away.
 
-Duplicates are found in the stored frames. The other two need ``--features``, and use the first split.
-It also names shortcuts: a property of the files, or a camera, that gives a class away.
-`cocon summary --audit` and `cocon report` show the findings.
+With --features, it also finds doubtful labels and draws a learning curve, on the first split.
 
-A doubtful label is one that the classifier clearly contradicts. A clip of a class with fewer than ten
-training clips is not listed if the classifier prefers a class of over twice that size: with eight falls and
-17 walks, no fall is reported as a walk.
+Examples:
+    cocon audit --manifest manifest.csv --shards shards --output audit.json
+    cocon audit --manifest manifest.csv --shards shards --features rgb=rgb.h5 --output audit.json
 
 A shortcut is named if frame size, frame rate, length or codec alone predict a class, or if all clips of one
-file format or fixed camera have the same class. A moving camera is recognised only by its file format. A
-public dataset cannot be changed, so its findings are no warnings, but stand under a heading such as "About
-UCF101". The report never selects its example videos by their result.
-
-There is no learning curve if over a fifth of the clips is unlabelled, if all training clips of a class are in
-one group, or if there are more than 6,250 training clips.
+file format or fixed camera have the same class. A public dataset cannot be changed, so its findings are no
+warnings, but stand under a heading such as "About UCF101".
 """
 
 import argparse

@@ -1,10 +1,8 @@
-"""``cocon clean``: show what takes the disk, and delete the files that no result depends on.
+"""Show what takes the disk, and with --delete, delete files that no result depends on.
 
+Examples:
     cocon clean
     cocon clean --delete states videos
-
-Without --delete, it deletes nothing. It deletes only what CoCon has made, and nothing of a dataset that a run
-is using. No result is computed again because of it.
 """
 
 import argparse

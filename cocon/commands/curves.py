@@ -1,14 +1,11 @@
-"""``cocon curves``: draw a figure that fits the column of a paper, and print its caption.
+"""Draw a figure that fits the column of a paper, and print its caption.
 
-    cocon curves --ablation ablation_labels.json --figure linear --panels ensemble rgb --output labels.pdf
-    cocon curves --ablation ablation_methods.json --panels cocon/L_sync 'cpc/loss:Baseline' --output loss.pdf
+Words that are joined by / choose a panel, and a title may follow after a colon. With --logs, the figure
+shows whether trainings find videos of the same class.
 
-A panel is chosen by words, joined by /, and a title may follow after a colon. A panel of a training has its
-pretraining and swept values, and loss, accuracy, neighbours or a term such as L_sync.
-With --figure, a panel has its view.
-
-With --logs, it shows whether trainings find videos of the same class. A path may be a pattern, as
-results/demo/{,seed1/}pretrain/{cpc,nce}/log.jsonl is. A training that continues stage 1 needs its logs too.
+Examples:
+    cocon curves --ablation ablation_labels.json --figure linear --output labels.pdf
+    cocon curves --ablation ablation_a.json --panels cocon/L_sync --output loss.pdf
 """
 
 import argparse

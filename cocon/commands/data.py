@@ -1,4 +1,9 @@
-"""Get a public dataset, and check any dataset before a long run."""
+"""Get a public dataset, or check any dataset before a long run.
+
+Examples:
+    cocon data get hmdb51
+    cocon data check hmdb51
+"""
 
 import argparse
 import logging
@@ -13,28 +18,30 @@ from cocon.files import output_file, write_json
 
 log = logging.getLogger(__name__)
 
-_EXAMPLES = """examples:
-  cocon data get hmdb51
-  cocon data get ucf101 --from UCF101.rar UCF101TrainTestSplits-RecognitionTask.zip
-  cocon data check ucf101 --processes 8
-  cocon data check mine --no-decode"""
+_GET = """Download and unpack UCF101, HMDB51 or Kinetics-400, or unpack your own archives. It resumes.
+
+HMDB51 comes from its authors' account at huggingface.co, or from your HF_ENDPOINT. Downloads are verified
+by their sha256, except those of Kinetics-400. Test a rar file of your own with `unrar t`, since
+libarchive does not verify all of it.
+
+Examples:
+    cocon data get hmdb51
+    cocon data get ucf101 --from UCF101.rar lists/
+"""
+_CHECK = """Count the videos of every class and split, and list missing, broken, short and duplicate ones.
+
+The exit status is 2 if a fault would affect the accuracies. An interrupted check resumes.
+
+Examples:
+    cocon data check ucf101 --processes 8
+    cocon data check videos --configfile videos.yaml --no-decode
+"""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon data``."""
-    parser.epilog = _EXAMPLES
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
-    get = actions.add_parser(
-        "get",
-        help="download and unpack a public dataset",
-        description="Download the archives of UCF101, HMDB51 or Kinetics-400 (or take your own) and "
-        "unpack them. An interrupted download or unpacking resumes. A run does this by itself for UCF101 and "
-        "HMDB51, unless you have set the dataset's videos, lists or archives, or have deleted the videos "
-        "after their extraction. HMDB51 comes from its authors' account at huggingface.co, or from your "
-        "HF_ENDPOINT. The archives of UCF101 and HMDB51 are verified by their sha256; the host of "
-        "Kinetics-400 publishes no hashes. libarchive does not verify the uncompressed members of a rar "
-        "file, so test an archive of your own with `unrar t`.",
-    )
+    get = actions.add_parser("get", help="download and unpack a public dataset", description=_GET)
     add_dataset(get)
     get.add_argument(
         "--from",
@@ -49,14 +56,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     get.add_argument("--settings", help="the dataset's section as JSON, instead of --config")
     get.add_argument("--output", type=output_file, help="write a receipt, JSON")
 
-    check = actions.add_parser(
-        "check",
-        help="find faults",
-        description="Count the videos of every class and split, and compare with published figures if there "
-        "are any; list missing, broken, too short, misplaced, duplicate and re-encoded videos (worst: in "
-        "train and test). Exit with status 2 if a fault would affect the accuracies. An interrupted check "
-        "resumes.",
-    )
+    check = actions.add_parser("check", help="find faults", description=_CHECK)
     add_dataset(check)
     check.add_argument(
         "--no-decode", dest="decode", action="store_false", help="do not read the files: takes seconds"

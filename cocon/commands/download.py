@@ -1,18 +1,19 @@
 """Download a pretrained model once, verify it, and prepare it for jobs without a network.
 
 Besides our four models, it takes image encoders of transformers with a fixed input size, and V-JEPA 2,
-VideoMAE, TimeSformer, ViViT or VideoPrism. Of these video models, only V-JEPA 2 has been run with its real
-weights. SigLIP needs `pip install sentencepiece`. A model other than our four stays at the revision of its
-first download, so name @revision to get the same weights on every machine. A saved model knows its pretrained
-models by their hashes; if you have moved the folder of one, run this command once on the new folder.
+VideoMAE, TimeSformer, ViViT or VideoPrism, of which only V-JEPA 2 was run with its real weights. SigLIP
+needs `pip install sentencepiece`. Such a model stays at the revision of its first download, so name
+@revision to get the same weights everywhere. If you have moved a model's folder, run this command once on
+it.
+
+Examples:
+    cocon download xclip
+    cocon download facebook/dinov2-base
 
 The models see evenly spaced full frames of each segment of 2.4 s. X-CLIP is used without its transformer
-across frames and its prompt generator, and reads English texts of up to 75 tokens. V-JEPA 2's tokens are
-averaged with a weight that favours unusual ones, so the background counts little. For small persons, raise
-its extraction.published.video.size from 192 to 256 px, which takes about twice the time. On a CPU, it runs in
-int8; with AMX in bfloat16, and on ARM in float32. In int8, the first layers stay in float32, because rounding
-spoils the features of plain backgrounds. MobileNet always runs on the CPU in float32, and its shards hold
-frames.
+across frames and its prompt generator. V-JEPA 2's tokens are averaged with a weight that favours unusual
+ones, so the background counts little. On a CPU, it runs in int8; with AMX in bfloat16, and on ARM in float32.
+MobileNet always runs on the CPU in float32, and its shards hold frames.
 """
 
 import argparse

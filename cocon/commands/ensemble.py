@@ -1,22 +1,13 @@
-"""``cocon ensemble``: late fusion of the views.
+r"""Combine the views in an ensemble, and evaluate it.
 
-With ensemble_views: weighted, the weights are learned on the training videos:
-1. Each view is cross-validated by ridge regression, leaving out one group at a time. Groups that look alike
-   are left out together, so that a view gains nothing by recognising the place.
-2. A view's weight is the cube of its mean accuracy per class above chance. The classifier leaves out a view
-   with less than 1 % of the weight of its camera or sensor, so that a prediction need not extract that view.
-3. linear is one ridge regression on the concatenated, weighted views. Its targets are divided by the cube
-   root of their class's size, which makes up for the low scores of rare classes.
-4. retrieval ranks by the weighted mean of the cosines, so its weights come from training labels.
+Examples:
+    cocon ensemble --protocol finetune --inputs rgb=rgb.npz flow=flow.npz --output all.json
+    cocon ensemble --protocol retrieval --inputs rgb=rgb.h5 flow=flow.h5 --manifest manifest.csv \
+        --split 1 --output all.json
 
-While most videos have no label, cross-validation is too noisy. A view's weight then says how much more
-similar its features are within a class than between classes.
-
-With cheapest_views, a model gets a second classifier for `cocon predict --fast`. It reads the most accurate
-set of views whose extraction takes at most 60 % of the whole model's time. It is not written if that set
-loses more than 10 points of accuracy in cross-validation, and on new videos it can lose more. The key heads
-trains a linear layer on each view's features, without labels. It is off by default, since it hardly helps the
-ensemble.
+With ``ensemble_views: weighted``, groups that look alike are left out together in the cross-validation, so
+that a view gains nothing by recognising the place. The key ``heads`` trains a linear layer on each view's
+features, without labels. It is off by default, since it hardly helps the ensemble.
 """
 
 import argparse

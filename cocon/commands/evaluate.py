@@ -1,6 +1,8 @@
-"""``cocon evaluate``: evaluate a frozen encoder by its features.
+"""Evaluate a frozen encoder by its features.
 
-The row of metrics goes to ``--output``, the scores of every test video (.npz) next to it.
+Examples:
+    cocon evaluate --protocol linear --manifest manifest.csv --features rgb.h5 --split 1 --output linear.json
+    cocon evaluate --protocol retrieval --manifest manifest.csv --features rgb.h5 --split 1 --output r.json
 """
 
 import argparse

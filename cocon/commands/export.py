@@ -1,12 +1,13 @@
-"""``cocon export``: write encoders as a self-contained folder.
+"""Write encoders, their settings and a model card into one folder, which works without the training data.
 
-The folder has the weights, all settings that an embedding depends on (including those of the extraction) and
-a model card. ``cocon embed`` and ``cocon.load_encoder`` read it on any machine, without the training data.
-With ``--format``, it also has files that PyTorch runs without CoCon.
+With --format, PyTorch runs them without CoCon, except for encoders of tracks, of sensors and of the key
+checkpoints. torchvision lacks the paper's 2D3D-ResNet, and its classifier is written as zeros.
 
-torchvision has no 2D3D-ResNet, which is the paper's network. torchvision's networks end with a ReLU that ours
-lack, so the printed code removes it. The classifier in the state dict is all zeros. The encoders of tracks,
-of sensors and of the key checkpoints cannot be written in either format.
+Examples:
+    cocon export --encoders pretrain/cocon/*.safetensors --output exported
+    cocon export --encoders pretrain/cocon/rgb.safetensors --output exported --format pt2
+
+torchvision's networks end with a ReLU that ours lack, so the printed code removes it.
 """
 
 import argparse

@@ -1,7 +1,8 @@
-"""``cocon features``: compute features of videos with a frozen encoder.
+"""Compute the features of videos with a frozen encoder. The skeleton and pretrained models need none.
 
-The encoder processes half-overlapping windows of each whole video; its outputs are averaged over the windows.
-The skeleton and pretrained models need no encoder: their features come from the shards.
+Examples:
+    cocon features --shards shards --view rgb --checkpoint rgb.safetensors --output rgb.h5
+    cocon features --shards shards --view skeleton --output skeleton.h5
 """
 
 from __future__ import annotations

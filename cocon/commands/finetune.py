@@ -1,12 +1,15 @@
-"""``cocon finetune``: fine-tune encoder and aggregator with labels, and test the classifier.
+r"""Fine-tune an encoder with labels, and test the classifier of the last epoch.
 
-Scores (.npz), log (.log.jsonl) and the classifier (.safetensors) are written next to the metrics. The same
-command resumes an interrupted run. `--no-test` only trains, and `--classifier` only tests.
+The same command resumes an interrupted run.
 
-Validation videos get curves in the report, but change no weight, and the last epoch is tested. The run warns
-that a fine-tuning has not converged if its last training accuracy covers less than a third of the way from a
-guess to 100 %: with ten equal classes, if it is below 40 %. finetune_probe and linear_sgd are not judged in
-this way. On your own clips, finetune_probe lets every class count the same; the published protocols never do.
+Examples:
+    cocon finetune --manifest manifest.csv --shards shards --view rgb --split 1 \
+        --checkpoint rgb.safetensors --state state --output tuned.json
+    cocon finetune --manifest manifest.csv --shards shards --view rgb --split 1 \
+        --classifier tuned.safetensors --output test.json
+
+The run warns that a fine-tuning has not converged if its last training accuracy covers less than a third of
+the way from a guess to 100 %. finetune_probe and linear_sgd are not judged in this way.
 """
 
 import argparse

@@ -1,7 +1,10 @@
-"""``cocon gpu``: say whether the GPUs of this machine work, and compare their results with the CPU's.
+"""Say whether the GPUs of this machine work, by comparing their results with the CPU's.
 
-Flow, the person networks, a pretrained model and a training step are tried on small examples; a run does the
-same at its first use of a GPU. The verdicts replace those in the cache. Put the output into a bug report.
+The verdicts replace those in the cache. Put the output into a bug report.
+
+Examples:
+    cocon gpu
+    srun --gpus=1 cocon gpu
 """
 
 import argparse

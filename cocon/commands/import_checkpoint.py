@@ -1,22 +1,18 @@
-"""``cocon import``: turn the checkpoint of another code base into an encoder, for the key ``checkpoints``.
+r"""Turn the checkpoint of another code base into an encoder, for the key `checkpoints`.
 
-The videos are read only if the checkpoint lacks the statistics of batch norm. These files are understood:
+The encoder sees the recipe's crops and stride, at its published size and normalisation: 16 frames of 112
+px for torchvision (S3D: 224 px), and else 5 frames of 128 px (ResNet-34: 224 px; mask and pose: 64 px).
+Missing statistics of batch norm, as in DPC's files, are estimated on up to 512 training videos.
 
-saved by         networks                          views       input, as published
-torchvision      r3d_18, mc3_18, r2plus1d_18, s3d  rgb         16 frames of 112 px; S3D 224 px
-DPC              2D3D-ResNet-18 and -34            rgb         5 frames of 128 px; ResNet-34 224 px
-MemDPC           the same                          rgb, flow   the same
-CoCon's authors  the same                          all four    5 frames of 128 px; mask and pose 64 px
+Examples:
+    cocon import --name dpc --view rgb --settings dpc.json --manifest manifest.csv --shards shards \
+        --output rgb.safetensors
+    cocon import --name memdpc --view flow --settings memdpc.json --manifest manifest.csv \
+        --shards shards --output flow.safetensors
 
-An imported encoder sees the recipe's crops and stride, scaled to its network's size and with that network's
-normalisation. Its row in a table has only the views of its files, and an ensemble only if it has all views.
 Classifiers and the parts that only served the pretraining are dropped. With random weights, our features
-differed from those of the repositories' classes by at most 1e-5 of the largest feature.
-
-DPC's pretraining stores no statistics of batch norm, so they are estimated on up to 512 training videos.
-torchvision's networks have no aggregator, and get an untrained one. MViT and Swin are not supported, and
-neither is a ResNet-50. Flow, masks and heatmaps come from our extractors, which differ from the authors'. A
-fine-tuned file of CoCon's authors for rgb cannot be told from one of DPC, and is read as DPC's.
+differ from those of the repositories' classes by at most 1e-5 of the largest feature. A fine-tuned file of
+CoCon's authors for rgb cannot be told from one of DPC, and is read as DPC's.
 """
 
 import argparse

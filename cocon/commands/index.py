@@ -1,33 +1,8 @@
-"""``cocon index``: write the manifest of a dataset, or of one shard.
+"""Write the manifest of a dataset, or of one shard.
 
-This step reads the tables, published lists and annotations that `cocon run --table` takes.
-
-The videos of a published list may lie at any depth. Those of Kinetics must be cut already, and named like
-ID_000010_000020.mp4 or ID.mp4. The classes of Something-Something are its templates, and test-answers.csv can
-replace test.json. The official evaluation of Charades leaves out videos without an action, so compare its mAP
-with map_without_none in summary.json. A line of MMAction2 is `clip.mp4 3`, or for a folder of 163 frames
-`clip 163 3`, or with an offset `clip 12 163 3`. A test list may repeat the validation list, as in SlowFast.
-`cocon run` joins the lists of the splits into <name>.lists.csv. If their names do not tell the splits, write
-all rows into one table with a column split.
-
-Of BORIS, project files and live observations are not read. Times run through all media files of an
-observation, and with several players, only the videos of the first player are labelled. Versions before
-8.22.17 may leave a time offset out of their export.
-
-In ELAN, an annotation of 1 ms is a point event. The video's offset is added to the times of an .eaf, but not
-to those of tab-delimited text.
-
-Label Studio counts frames at the frameRate of the labeling configuration. Without export.labeling.xml beside
-export.json, CoCon takes fps from the task's data, or else 24. Of several annotations of a task, the ground
-truth is read, or else the newest. Bounding boxes are not read.
-
-A table with a row per frame has a header such as frame,groom,rear. The behaviours are the last columns that
-hold only 0 and 1, so SimBA's measurements before them are ignored. Rows are the video's frames, unless there
-is a column of times. Frames with -1 or without a row count as not annotated.
-
-If --column reference=NAME names none of the observers, `cocon run` stops. If the table of `cocon predict
---evaluate` has no row of the training's reference, the labels of the observer with the most rows count as
-true.
+Examples:
+    cocon index --settings dataset.json --output manifest.csv
+    cocon index --settings dataset.json --shard 0 --shards 4 --output part.csv
 """
 
 import argparse

@@ -1,4 +1,9 @@
-"""``cocon init``: untrained encoders, the row "random" of every table."""
+"""Write untrained encoders, which give the row "random" of every table.
+
+Examples:
+    cocon init --views rgb flow --output-dir random
+    cocon init --views rgb --output-dir random --seed 1
+"""
 
 import argparse
 

@@ -1,7 +1,11 @@
-"""``cocon launch -- COMMAND``: run a distributed training job, as one or more processes.
+"""Run a distributed training, as one or more processes with a leased GPU each.
 
-Each process gets a GPU that no other job uses (see ``cocon lease``). In a SLURM job the processes form a job
-step; if a signal stopped the run and its state is saved, the job is requeued.
+In a SLURM job, the processes form a job step, and a training that has saved its state at a signal is
+requeued.
+
+Examples:
+    cocon launch --processes 4 --gpus 4 -- python train.py
+    cocon launch --nodes 2 --processes 2 --gpus 4 -- python train.py
 """
 
 import argparse

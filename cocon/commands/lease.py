@@ -1,8 +1,11 @@
-"""``cocon lease -- COMMAND``: run a command with GPUs that no other job of this machine uses.
+"""Run a command with GPUs that no other job of this machine uses.
 
-It waits for cards with room, and sets CUDA_VISIBLE_DEVICES to them. They are free again when the command
-ends, in whatever way. If a user or a scheduler has already set CUDA_VISIBLE_DEVICES, it chooses among those.
-In a SLURM job without GPUs, no device is visible.
+It waits for cards with room among those of CUDA_VISIBLE_DEVICES, and frees them when the command ends. In
+a SLURM job without GPUs, no device is visible.
+
+Examples:
+    cocon lease -- cocon predict new/ --model results/videos/model
+    cocon lease --gpus 2 --gpu-mb 8000 -- python train.py
 """
 
 import argparse

@@ -1,4 +1,11 @@
-"""``cocon neighbours``: similarity of test videos of the same class, per view."""
+r"""Measure how similar the test videos of one class are, in each view.
+
+Examples:
+    cocon neighbours --manifest manifest.csv --features rgb=rgb.h5 flow=flow.h5 --split 1 \
+        --output neighbours.json
+    cocon neighbours --manifest manifest.csv --features rgb=rgb.h5 flow=flow.h5 --split 1 \
+        --audit audit.json --output neighbours.json
+"""
 
 import argparse
 

@@ -1,9 +1,11 @@
-"""``cocon plan NAME``: estimate hours, bytes and jobs of an evaluation before it starts.
+"""Estimate the hours, bytes and jobs of an evaluation, whose videos need not exist yet.
 
-Extraction, training steps and features are measured for a few seconds each on this machine,
-then multiplied by the number of videos of the dataset, which need not exist yet. Without a GPU, the
-operations of a step are counted and divided by the sustained speed of a GPU (``--gpu-tflops``). The speeds
-of a run's smoke test replace these, if it had the same settings.
+Each stage is measured for a few seconds on this machine, unless a run's smoke test has measured it with
+the same settings.
+
+Examples:
+    cocon plan hmdb51 --cpus 8 --gpus 1
+    cocon plan kinetics400 --cpus 64 --gpus 8 --gpu-tflops 40
 """
 
 import argparse

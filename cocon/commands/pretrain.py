@@ -1,28 +1,19 @@
-"""``cocon pretrain``: pretrain encoders without labels.
+r"""Pretrain encoders without labels. The same command resumes an interrupted run.
 
-Stage 1 trains one view from scratch with L_cpc; stage 2 trains several views together, from the encoders
-of stage 1. The same command resumes an interrupted run; if SIGTERM, SIGUSR1 or SIGINT stopped it, its exit
-status is 75. Under ``torchrun`` every process takes its part of the batch.
+Stage 1 trains one view with L_cpc, stage 2 trains several views together, and teach distils pose or mask
+into MobileNet.
 
-With ``--stage teach``, the view pose or mask is distilled into a heatmap head on the pretrained MobileNet.
+Examples:
+    cocon pretrain --manifest manifest.csv --shards shards --views rgb --stage stage1 --state state \
+        --output-dir stage1 --log rgb.jsonl
+    cocon pretrain --manifest manifest.csv --shards shards --views rgb flow --stage stage2 --init stage1 \
+        --state state --output-dir cocon --log log.jsonl
 
-The log has these values, of which the first six need the probe:
-  linear, untrained          the accuracy of a ridge classifier on held-out groups; with untrained encoders
-  knn, neighbours            among the 5 nearest videos of other groups, the accuracy of their vote, and the
-                             share of the same class
-  cosine_same, cosine_other  the mean cosine of videos of the same class, and of different classes
-  alike                      the mean cosine of instances of different clips
-  consistency                the mean cosine of centred instances of the same clip
-  agreement                  for two views, the correlation of their cosines between centred instances
-
-The automatic probe reads only two blocks in the middle of a video, so it is less accurate than the final
-evaluation. The last three values need batches of four clips or more. A view counts as collapsed if it agrees
-with no other view, and either its consistency is near 0, as on blank frames, or its alike is near 1 while
-none of its contrastive terms beats chance, as after a training with L_sync alone. Epochs within the warm-up
-are not judged, since an untrained encoder of flow can look collapsed.
-
-An epoch has floor(videos / global batch size) batches. A stopped training continues its run in W&B or MLflow,
-and a training that starts over gets a new run.
+Under ``torchrun`` every process takes its part of the batch. An epoch has floor(videos / global batch size)
+batches. The logged values alike, consistency and agreement need batches of four clips or more. A view counts
+as collapsed if it agrees with no other view, and either its consistency is near 0, as on blank frames, or its
+alike is near 1 while none of its contrastive terms beats chance, as after a training with L_sync alone.
+Epochs within the warm-up are not judged, since an untrained encoder of flow can look collapsed.
 """
 
 import argparse

@@ -1,7 +1,10 @@
-"""``cocon rank -- COMMAND``: one process of a SLURM step; ``cocon launch`` starts it on every node.
+"""Become one process of a SLURM step, with the environment variables that torchrun would set.
 
-It sets the environment variables that torchrun would set (rank and number of processes), and replaces itself
-by the command.
+`cocon launch` starts it on every node.
+
+Examples:
+    srun cocon rank -- python train.py
+    srun cocon rank --gpus 2 -- python train.py
 """
 
 import argparse

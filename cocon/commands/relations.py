@@ -1,4 +1,11 @@
-"""``cocon relations``: similar classes, and the agreement of the views on them."""
+r"""Find similar classes, and measure how well the views agree on them.
+
+Examples:
+    cocon relations --manifest manifest.csv --features rgb=rgb.h5 flow=flow.h5 --split 1 \
+        --output relations.json
+    cocon relations --manifest manifest.csv --features rgb=rgb.h5 flow=flow.h5 --split 1 \
+        --audit audit.json --output relations.json
+"""
 
 import argparse
 from collections.abc import Mapping

@@ -1,4 +1,9 @@
-"""Render the demo dataset, the small set with two persons per frame, or a recording of several actions."""
+"""Render the demo dataset, a small set with two persons per frame, or a recording of several actions.
+
+Examples:
+    cocon render --recording wave walk squat --root data/new
+    cocon render --persons 2 --root data/two_persons
+"""
 
 import argparse
 
@@ -9,15 +14,9 @@ from cocon.errors import CoConError
 from cocon.files import output_folder
 from cocon.renderer.demo import render
 
-_EXAMPLES = """examples:
-  cocon render --settings '{"kind": "demo", "recipe": "demo", "shards": 1}' --processes 2
-  cocon render --persons 2 --root data/two_persons
-  cocon render --recording wave walk squat --root data/new"""
-
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.epilog = _EXAMPLES
     parser.add_argument("--settings", help="the dataset's section of config.yaml, as JSON")
     parser.add_argument("--root", type=output_folder, help="output folder, instead of `root` in the settings")
     instead = parser.add_mutually_exclusive_group()

@@ -1,4 +1,9 @@
-"""``cocon report``: all results in one HTML file."""
+"""Write all results into one HTML file. Its example videos are never selected by their result.
+
+Examples:
+    cocon report --results results/demo
+    cocon report --results results/demo --pretraining random --output random.html
+"""
 
 import argparse
 import logging

@@ -1,4 +1,9 @@
-"""Run the workflow in the working folder: from videos to accuracies and a report."""
+"""Make a target of the workflow in the working folder, such as the accuracies and the report of a dataset.
+
+Examples:
+    cocon run eval_demo
+    cocon run eval_hmdb51 --cores 8
+"""
 
 import argparse
 import contextlib
@@ -31,18 +36,29 @@ _RUNS_NOTHING = (
     "list_conda_envs cleanup_shadow container_cleanup_images list_changes list_input_changes "
     "list_params_changes list_untracked summary detailed_summary archive delete_all_output delete_temp_output"
 )
+_EPILOG = """Targets, for a dataset NAME of the settings:
+  eval_NAME            accuracies and the report
+  model_NAME           the model, for `cocon predict` and `cocon search`
+  extract_NAME         only the views
+  pretrain_NAME        only the encoders
+  export_NAME          the encoders as a folder for other programs
+  get_NAME             download a public dataset
+
+Options of Snakemake (`snakemake --help` lists all):
+  -n                   dry run: count the jobs; with -v, give each one's reason
+  --cores N            CPU cores to use (default: all)
+  --configfile FILE    your settings
+  --config KEY=VALUE   one setting, such as 'views=[rgb,flow]'
+  --debug              train in the foreground, where breakpoint() works"""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon run``. Unknown ones go to Snakemake, as ``others``."""
     parser.allow_abbrev = False  # --config is not --configfile
     parser.usage = "cocon run TARGET [options below] [options of Snakemake]"
-    parser.add_argument(
-        "--new-defaults",
-        action="store_true",
-        help="adopt the current defaults, and recompute what depends on them. In a project of motifs, also "
-        "adopt the time step that your table of events needs",
-    )
+    about = "adopt today's defaults, and recompute what they change"
+    parser.add_argument("--new-defaults", action="store_true", help=about)
+    parser.epilog = _EPILOG
     parser.set_defaults(others=[])
 
 

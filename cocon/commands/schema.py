@@ -1,4 +1,9 @@
-"""``cocon schema``: the JSON schema, the defaults and the manual of ``config.yaml``."""
+"""Write the JSON schema, the defaults and the manual of the settings.
+
+Examples:
+    cocon schema --output config.schema.json
+    cocon schema --defaults defaults.yaml
+"""
 
 import argparse
 from collections.abc import Callable

@@ -1,4 +1,9 @@
-"""Verify shards, print their content, and draw them as contact sheets or videos."""
+"""Verify shards, print their content, or draw them.
+
+Examples:
+    cocon shards verify results/demo/shards
+    cocon shards show results/demo/shards --status
+"""
 
 import argparse
 import json
@@ -19,31 +24,33 @@ from cocon.shards.reader import verify
 from cocon.text.terminal import printable, say
 from cocon.text.words import counted
 
-_EXAMPLES = """examples:
-  cocon shards verify results/demo/shards
-  cocon shards info results/demo/shards/rgb/00000.h5 --json
-  cocon shards show results/demo/shards --status
-  cocon shards show results/demo/shards --video wave/s01_t1 --output sheet.png
-  cocon shards show results/videos/shards --video videos/wave/anna.mp4 --output views.mp4"""
+_VERIFY = """Read every byte and verify all checksums. The exit status is 2 if a shard is bad.
+
+Examples:
+    cocon shards verify
+    cocon shards verify results/demo/shards/rgb
+"""
+_INFO = """Print the view, codec, size and settings of shards, and the videos that are not ok.
+
+Examples:
+    cocon shards info results/demo/shards
+    cocon shards info results/demo/shards/rgb/00000.h5 --json
+"""
+_SHOW = """Draw a video's views as a contact sheet or as a video, or list the videos.
+
+Examples:
+    cocon shards show results/demo/shards --video wave/s01_t1 --output views.mp4
+    cocon shards show results/demo/shards --status
+"""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon shards``."""
-    parser.epilog = _EXAMPLES
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
 
-    verify = actions.add_parser(
-        "verify",
-        help="verify every checksum",
-        description="Read every byte and verify all checksums; exit status 2 if a shard is bad.",
-    )
+    verify = actions.add_parser("verify", help="verify every checksum", description=_VERIFY)
 
-    info = actions.add_parser(
-        "info",
-        help="print the content",
-        description="Print view, codec, numbers of videos and frames, size, settings, and the videos "
-        "that are not ok.",
-    )
+    info = actions.add_parser("info", help="print the content", description=_INFO)
     info.add_argument(
         "--json", action="store_true", help="print one JSON document, with every row of the tables"
     )
@@ -51,8 +58,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     show = actions.add_parser(
         "show",
         help="draw a video's views as a contact sheet or a video, or list all videos",
-        description="Draw a contact sheet (a row per view, a column per frame) or a video of the views side "
-        "by side, or list the videos.",
+        description=_SHOW,
     )
     show.set_defaults(default_of=show.get_default)
     what = show.add_mutually_exclusive_group()

@@ -1,32 +1,8 @@
 """Store the files of a tracker or a sensor in a shard, on the clocks of their recordings.
 
-A DeepLabCut file that is filtered is preferred to the raw file. SLEAP's unnamed tracks (track_7) are merged
-into as many animals as are seen at once. Of NTU RGB+D, the one or two bodies that move most are read, and a
-person who lies beside an upright one throughout is mistaken for furniture. A frame of MediaPipe has 63
-numbers (a hand), 126 (both), 132 (the pose), 258 (pose and hands), or 1,662 or 1,692 (with the face, which is
-left out).
-
-In a table of keypoints, other measurements are ignored, such as gyro_x, or acc_x as a point's acceleration.
-If no keypoint has a confidence, such columns can turn the whole table into channels. A column sensor that
-holds numbers names the sensors if these share their times; otherwise add --read-as sensor=sensor.
-
-Empty cells, nan, NA and inf are missing values, and so is a keypoint at exactly (0, 0) or (-1, -1), or with a
-low confidence. Short gaps are interpolated, and after 6 s without a sample, the modality counts as absent. If
-the tracker often swaps two animals, they are matched again by distance, with a warning.
-
-The unit of timestamps is taken from the header, as in time_ms, or else guessed, and dates or times of day
-align the sensors of a recording. Time that a file does not cover counts as missing. A run on recordings stops
-if a file without dates or an offset ends more than 2 s away from its video, since the rate is then probably
-wrong. The file of a trimmed clip is often cut separately. Without an offset, it is stretched to the clip's
-length if both lengths nearly agree, which for a file without timestamps means within a factor of 1.5 and
-within 3 s. In ranges, recordings and timelines, a file with timestamps is never stretched.
-
-A file without times begins with its video, and so does one whose clock begins at an hour or more, unless
-another sensor has nearly the same clock: files that begin at 5000 s and 5002 s keep these 2 s between them,
-as long as the gap is under half of the recording.
-
-In the settings, an entry of observed without files, such as acc: {rate: 50}, says that the project's own
-folder holds that modality instead of videos.
+Examples:
+    cocon signals --settings dataset.json --view imu --output shards/imu/00000.h5
+    cocon signals --settings dataset.json --view tracks --time-step 0.2 --output shards/tracks/00000.h5
 """
 
 import argparse

@@ -1,4 +1,10 @@
-"""``cocon sizes``: accuracy of a logistic regression on the frame size alone."""
+r"""Measure the accuracy of a logistic regression on the frame size alone.
+
+Examples:
+    cocon sizes --manifest manifest.csv --shards shards --view rgb --split 1 --output sizes.json
+    cocon sizes --manifest manifest.csv --shards shards --view rgb --split 1 --audit audit.json \
+        --output sizes.json
+"""
 
 import argparse
 from pathlib import Path

@@ -1,10 +1,8 @@
-"""``cocon status``: show how far the runs of this folder are, or how the last one has ended.
+"""Show how far the runs of this folder are, or how the last one has ended. It only reads files.
 
+Examples:
     cocon status
     watch -n 60 cocon status
-
-It only reads files, so it works from any machine that has the folder, and never disturbs a run. The time that
-is left follows from the speeds of this run's jobs and of its smoke test.
 """
 
 import argparse

@@ -1,7 +1,8 @@
-"""``cocon summary``: all rows of metrics in one file, and as tables in the terminal.
+"""Collect metrics in one summary, or print a summary as tables.
 
-With ``--setting`` the table shows published figures next to results of the same setting; ``--paper`` collects
-such summaries in the paper's table of results.
+Examples:
+    cocon summary --show results/demo/summary.json
+    cocon summary --metrics linear.json --output summary.json --csv summary.csv
 """
 
 import argparse

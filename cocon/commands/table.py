@@ -1,11 +1,10 @@
-"""``cocon table``: one table for a paper, whose rows are the methods of one or several ablations.
+"""Write one table for a paper, whose rows are the methods of one or several ablations.
 
-    cocon table results/hmdb51/ablation_*.json --columns linear/rgb linear/ensemble --output table.tex
-    cocon table ablation_a.json --columns 'retrieval/rgb/R@{1,5,10,20}' --rows random cocon:Ours
+Words that are joined by / choose rows and columns, and a title may follow after a colon.
 
-Rows and columns are chosen by words, joined by /. A row has its pretraining, recipe and swept values, as in
-improved/cmc_sync or cocon/labels=3. A column has its dataset, protocol, view and R@k, which is R@1 unless you
-name another. A title may follow after a colon.
+Examples:
+    cocon table ablation_*.json --columns linear/ensemble --output table.tex
+    cocon table ablation_a.json --columns 'retrieval/rgb/R@{1,5}' --rows cpc cocon:Ours
 """
 
 import argparse

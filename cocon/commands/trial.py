@@ -1,4 +1,9 @@
-"""``cocon trial``: the steps of the smoke test before the long extraction of a public dataset."""
+"""Take a step of the smoke test that comes before the long extraction of a public dataset.
+
+Examples:
+    cocon trial train --name stage1 --views rgb --shards 'shards/*/00000.h5' --output stage1.json
+    cocon trial estimate stage1.json --target eval_hmdb51 --settings config.json --output trial.json
+"""
 
 import argparse
 from pathlib import Path
@@ -10,11 +15,27 @@ from cocon.files import output_file, write_json
 from cocon.machine.host import available_cores
 from cocon.text.terminal import say
 
+_TRAIN = """Take a few training steps, and measure their speed.
+
+Examples:
+    cocon trial train --name stage1 --views rgb --shards 'shards/*/00000.h5' --output stage1.json
+    cocon trial train --name cocon --views rgb flow --shards 'shards/*/00000.h5' --output stage2.json
+"""
+_ESTIMATE = r"""Combine the measured speeds, and estimate the run on a cluster or on one machine.
+
+Examples:
+    cocon trial estimate stage1.json --target eval_hmdb51 --settings config.json --output trial.json
+    cocon trial estimate stage1.json --target eval_hmdb51 --settings config.json --output trial.json \
+        --cpus 8 --gpus 1
+"""
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon trial``."""
     steps = parser.add_subparsers(dest="step", required=True, metavar="STEP")
-    training = steps.add_parser("train", help="take a few training steps, and measure their speed")
+    training = steps.add_parser(
+        "train", help="take a few training steps, and measure their speed", description=_TRAIN
+    )
     add = training.add_argument
     add("--name", required=True, help="stage1, a loss of stage 2, or a protocol that fine-tunes")
     add("--views", nargs="+", required=True, help="the views that are trained")
@@ -23,7 +44,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--output", type=output_file, required=True, help=".json with the machine and the speeds")
     add_device(training)
 
-    add = steps.add_parser("estimate", help="combine the measured speeds, and estimate the run").add_argument
+    add = steps.add_parser(
+        "estimate", help="combine the measured speeds, and estimate the run", description=_ESTIMATE
+    ).add_argument
     add("speeds", nargs="*", type=Path, help="the files in <results>/<dataset>/trial/<rule>/")
     add("--target", required=True, help="the target whose time is estimated, such as eval_hmdb51")
     add("--settings", required=True, help="JSON or a file: the configuration")

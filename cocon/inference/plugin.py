@@ -1,6 +1,6 @@
 """Adds the commands that write and use a model to the table of commands."""
 
-from cocon.registry.commands import COMMANDS, DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS, Command
+from cocon.registry.commands import COMMANDS, DAILY_USE, DATA_AND_HARDWARE, Command
 
 COMMANDS["predict"] = Command(
     "cocon.inference.commands.predict", DAILY_USE, "label new videos; with --timeline, what happens when"
@@ -15,5 +15,5 @@ COMMANDS["embed"] = Command(
     "cocon.inference.commands.embed", DATA_AND_HARDWARE, "compute embeddings of videos"
 )
 COMMANDS["model"] = Command(
-    "cocon.inference.commands.model", WORKFLOW_STEPS, "write the model folder, which predict and search read"
+    "cocon.inference.commands.model", DAILY_USE, "bundle a model with its networks, for another machine"
 )

@@ -23,7 +23,7 @@ from cocon.installation import missing_package
 from cocon.machine.gpu.errors import explain_gpu
 from cocon.text.terminal import STDOUT, flush, say
 
-#: for the end of a command's help; the same for all commands
+#: the same for all commands; the manual's page of the commands shows it
 EXIT_STATUS = """exit status:
   0    done
   1    a bug, with a traceback; finished work is kept

@@ -6,10 +6,10 @@ from cocon.registry.plugins import load_built_in
 from cocon.registry.report_sections import REPORT_SECTIONS
 
 #: The headings under which ``cocon --help`` lists commands.
-DAILY_USE = "daily use"
-STUDIES = "long runs and papers"
-DATA_AND_HARDWARE = "data and hardware"
-WORKFLOW_STEPS = "steps of the workflow, which `cocon run` starts"
+DAILY_USE = "Daily use"
+STUDIES = "Long runs and papers"
+DATA_AND_HARDWARE = "Data and hardware"
+WORKFLOW_STEPS = "The steps of the workflow"
 
 _OF_CLASSIFIERS = ("sklearn.linear_model", "scipy.cluster.hierarchy")
 #: The first optimiser imports torch._dynamo.
@@ -20,9 +20,10 @@ class Command(NamedTuple):
     """A command. Its module is only imported when it is run.
 
     Attributes:
-        module: has ``add_arguments(parser)`` and ``run(args)``; its docstring is the command's help.
+        module: has ``add_arguments(parser)`` and ``run(args)``; its docstring, up to the end of its two
+            examples, is the command's help.
         heading: where ``cocon --help`` lists it; "" for an internal command, which only the manual lists.
-        summary: its line in that list.
+        summary: its line in that list; the workflow's steps have none.
         slow_imports: modules that it needs but does not name, which the fork server imports for it.
         followed_by: commands whose modules the fork server imports while this one runs.
     """
@@ -59,71 +60,32 @@ COMMANDS = {
         DATA_AND_HARDWARE,
         "verify, describe or show the HDF5 shards of extracted views",
     ),
-    "index": Command("cocon.commands.index", WORKFLOW_STEPS, "list the videos of a dataset in one table"),
-    "init": Command("cocon.commands.init", WORKFLOW_STEPS, "write randomly initialised encoders"),
-    "import": Command(
-        "cocon.commands.import_checkpoint",
-        WORKFLOW_STEPS,
-        "turn another code base's checkpoint into an encoder",
-    ),
-    "pretrain": Command(
-        "cocon.commands.pretrain",
-        WORKFLOW_STEPS,
-        "pretrain encoders (stage 1: one view; stage 2: all together)",
-        slow_imports=_OF_TRAINING,
-    ),
-    "features": Command(
-        "cocon.commands.features",
-        WORKFLOW_STEPS,
-        "compute features of videos with a frozen encoder",
-        slow_imports=("numba", "cv2"),
-    ),
-    "evaluate": Command(
-        "cocon.commands.evaluate",
-        WORKFLOW_STEPS,
-        "evaluate features: linear probe, retrieval",
-        slow_imports=_OF_CLASSIFIERS,
-    ),
-    "finetune": Command(
-        "cocon.commands.finetune",
-        WORKFLOW_STEPS,
-        "fine-tune an encoder with labels and test it",
-        slow_imports=_OF_TRAINING,
-    ),
-    "ensemble": Command(
-        "cocon.commands.ensemble",
-        WORKFLOW_STEPS,
-        "combine the views in an ensemble and evaluate it",
-        slow_imports=_OF_CLASSIFIERS,
-    ),
-    "summary": Command(
-        "cocon.commands.summary", WORKFLOW_STEPS, "collect metrics in one summary, or print a summary"
-    ),
-    "ablation": Command(
-        "cocon.commands.ablation", WORKFLOW_STEPS, "compare pretrainings over several seeds in one table"
-    ),
+    "index": Command("cocon.commands.index", WORKFLOW_STEPS),
+    "init": Command("cocon.commands.init", WORKFLOW_STEPS),
+    "import": Command("cocon.commands.import_checkpoint", WORKFLOW_STEPS),
+    "pretrain": Command("cocon.commands.pretrain", WORKFLOW_STEPS, slow_imports=_OF_TRAINING),
+    "features": Command("cocon.commands.features", WORKFLOW_STEPS, slow_imports=("numba", "cv2")),
+    "evaluate": Command("cocon.commands.evaluate", WORKFLOW_STEPS, slow_imports=_OF_CLASSIFIERS),
+    "finetune": Command("cocon.commands.finetune", WORKFLOW_STEPS, slow_imports=_OF_TRAINING),
+    "ensemble": Command("cocon.commands.ensemble", WORKFLOW_STEPS, slow_imports=_OF_CLASSIFIERS),
+    "summary": Command("cocon.commands.summary", WORKFLOW_STEPS),
+    "ablation": Command("cocon.commands.ablation", WORKFLOW_STEPS),
     "curves": Command(
         "cocon.commands.curves",
         STUDIES,
         "draw a paper's figure of an ablation, or of some trainings",
         slow_imports=("matplotlib.figure",),
     ),
-    "audit": Command(
-        "cocon.commands.audit",
-        WORKFLOW_STEPS,
-        "find near duplicates and likely label errors",
-        slow_imports=_OF_CLASSIFIERS,
-    ),
+    "audit": Command("cocon.commands.audit", WORKFLOW_STEPS, slow_imports=_OF_CLASSIFIERS),
     "report": Command(
         "cocon.commands.report",
         WORKFLOW_STEPS,
-        "write a self-contained HTML report of the results",
         slow_imports=("numba", "cv2", "sklearn.manifold", *REPORT_SECTIONS),
     ),
     "export": Command(
         "cocon.commands.export",
-        WORKFLOW_STEPS,
-        "write encoders, their settings and a model card into one folder",
+        STUDIES,
+        "write encoders for other programs",
     ),
     "relations": Command("cocon.commands.relations"),
     "neighbours": Command("cocon.commands.neighbours"),

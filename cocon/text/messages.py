@@ -11,6 +11,7 @@ import logging
 import multiprocessing
 import platform
 import shlex
+import shutil
 import sys
 from collections.abc import Iterator, Sequence
 from functools import cache
@@ -18,6 +19,7 @@ from pathlib import Path
 from time import perf_counter
 from typing import Any, NoReturn
 
+from cocon.text.help import common_options, help_of
 from cocon.text.terminal import printable, say
 
 log = logging.getLogger(__name__)
@@ -26,7 +28,7 @@ _LEVEL = "message_level"  # the attribute of the parsed arguments that holds the
 
 
 class Parser(argparse.ArgumentParser):
-    """An argument parser that has ``-v`` and ``-q``, and escapes control characters in its errors."""
+    """A parser with ``-v``, ``-q`` and a short help, which escapes control characters in errors."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
@@ -39,6 +41,10 @@ class Parser(argparse.ArgumentParser):
             choice.add_argument(
                 *names, dest=_LEVEL, action="store_const", const=level, default=argparse.SUPPRESS, help=text
             )
+
+    def format_help(self) -> str:
+        """Return the help, in the width of the terminal."""
+        return f"{help_of(self, max(shutil.get_terminal_size().columns, 60))}\n\n{common_options(self)}\n"
 
     def error(self, message: str) -> NoReturn:
         """Print what is wrong with the arguments, and exit."""

@@ -11,7 +11,7 @@ import torch
 
 from cocon.cli import main
 from cocon.errors import CoConError
-from cocon.machine.exit_status import EXIT_STATUS, explain, run, stops_postponed
+from cocon.machine.exit_status import explain, run, stops_postponed
 from cocon.own.setup import fit
 from cocon.shards import ShardWriter
 from tests.stopped_start import stopped_at_start_of
@@ -177,10 +177,7 @@ def test_nobody_reads_the_output(tmp_path: Path) -> None:
         assert "Exception ignored" not in result.stderr
 
 
-def test_the_help_lists_every_status(capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit):
-        main(["--help"])
-    assert EXIT_STATUS in capsys.readouterr().out
+def test_the_help_ends_quietly_in_a_closed_pipe() -> None:
     assert in_shell(f"'{sys.executable}' -m cocon --help | head -c 1").stderr == ""
 
 

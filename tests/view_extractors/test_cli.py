@@ -101,14 +101,13 @@ def test_checksums_of_a_manifest_are_stored_if_they_are_sha256():
     assert [row.source_sha256 for row in Shard(Path("x.h5")).videos.values()] == [right, "", ""]
 
 
-def test_help_names_every_view_backend_and_exit_status(capsys):
+def test_help_names_every_view_and_backend(capsys):
     with pytest.raises(SystemExit):
         run("--help")
     text = capsys.readouterr().out
     for view, backends in BACKENDS.items():
-        assert re.search(rf"^  {view} .*\n +{'.*'.join(map(re.escape, backends))}", text, re.M)
+        assert re.search(rf"^  {view} +{'.*'.join(map(re.escape, backends))}", text, re.M)
     assert "view-extractors flow videos/ --output flow.h5" in text
-    assert re.findall(r"^  (\d+) ", text, re.M) == ["0", "1", "2", "130", "141", "143"]
 
 
 @pytest.mark.parametrize("view", BACKENDS)
@@ -116,9 +115,9 @@ def test_help_of_a_view_lists_its_settings(capsys, view):
     with pytest.raises(SystemExit):
         run(view, "--help")
     text = capsys.readouterr().out
-    settings = text[text.index("settings (") :]
+    settings = text[text.index("Settings, ") :]
     for key in section_of(view).model_fields:
-        assert re.search(rf"^  {key}:", settings, re.M)
+        assert re.search(rf"\s{key}:", settings)
     assert "PydanticUndefined" not in text
     assert "--batch-size" in text
 

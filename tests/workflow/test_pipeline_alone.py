@@ -46,7 +46,7 @@ def cocon(copy: Path, folder: Path, *arguments: str, status: int = 0) -> str:
 
 def test_the_deleted_parts_are_out_of_reach(copy: Path, tmp_path: Path) -> None:
     commands = cocon(copy, tmp_path, "--help")
-    assert "\n  pretrain " in commands
+    assert " pretrain," in commands
     assert "\n  predict " not in commands
     settings = json.dumps(MINE | {"untrimmed": True})
     refusal = cocon(copy, tmp_path, "index", "--settings", settings, "--output", "videos.csv", status=2)

@@ -1,7 +1,8 @@
-"""Estimate the time of an extraction and the size of its output.
+"""Estimate the time of an extraction and the size of its output, from a few frames on this machine.
 
-Some frames are decoded, inferred and encoded with the backends that the extraction would use; the rest is
-multiplication by the frames of a published dataset, of a manifest, or by numbers of yours.
+Examples:
+    view-extractors estimate --dataset kinetics400 --cores 64
+    view-extractors estimate flow --manifest manifest.csv
 """
 
 import argparse

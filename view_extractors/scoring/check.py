@@ -1,8 +1,10 @@
 """Check a backend of mask or pose against MoveNet, on a few frames that clearly show a person.
 
-Wrong weights or an incompatible version of a package give wrong results without an error. This finds them
-before a long extraction. The backend runs with the settings of that extraction, so a detector whose frames
-are too small fails too. With too few such frames it says that nothing was checked.
+This finds wrong weights, an incompatible package or too small frames before a long extraction.
+
+Examples:
+    view-extractors check pose --manifest manifest.csv --settings '{backend: mmpose}'
+    view-extractors check mask --manifest manifest.csv --settings '{backend: detectron2}'
 """
 
 import argparse

@@ -1,8 +1,8 @@
-"""``view-extractors compare``: every installed backend on the same videos, against their ground truth.
+"""Score every installed backend, with its default settings, against the demo's ground truth.
 
-The demo dataset comes with the true flow, masks and poses of its videos. Each backend extracts the same few
-of them with its default settings; the table shows its errors and its cost. A second
-table covers videos with two persons in a frame, if there are any (``cocon render --persons 2``).
+Examples:
+    view-extractors compare --manifest results/demo/manifest.csv --truth data/demo/truth
+    view-extractors compare --manifest manifest.csv --truth truth --views flow
 """
 
 import argparse

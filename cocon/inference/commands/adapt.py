@@ -1,9 +1,11 @@
 """Adapt a model to another camera or place, from footage of it. The first model stays as it is.
 
-Give 30 clips or more, or some minutes of uncut video, in which every class occurs. They need no labels, but
-one per class helps: put such clips into folders with the names of their classes, or give a table with a
-column label. If some videos cannot be read, the model is adapted to the others, and the exit status is 3.
-The same command resumes after a stop.
+Give 30 clips or more, or some minutes of uncut video, in which every class occurs. They need no labels,
+but one per class helps: put such clips into folders with the names of their classes.
+
+Examples:
+    cocon adapt ward_b/ --model results/videos/model --output ward_b_model
+    cocon adapt monday.mp4 acted/ --model results/videos/model --output ward_b_model
 """
 
 from __future__ import annotations
@@ -23,39 +25,9 @@ from cocon.text.terminal import aligned, printable, say
 if TYPE_CHECKING:
     from cocon.inference.adaptation.adapt import Outcome
 
-_RULES = """footage:
-  Folders and tables give labels as for `cocon predict --evaluate`, but a video that matches no class counts
-  as unlabelled. Of a table with training rows, only these rows are read. Unless every class has a label,
-  adapting needs eight clips, and two per class. It refuses footage in which nothing varies, and fully
-  labelled footage that lacks half of the classes. A video is cut into clips if it is longer than both 10 s
-  and four training clips. At most 2,000 clips are read, or for a model of recordings 40 minutes.
-
-the new model:
-  The features are centred on the new clips, and the linear classifier learns your labels and its own
-  pseudo-labels. Embeddings and search stay the same. If the model sees no clear difference from its
-  training, it keeps its answers, except for what your labels correct. After a training on two or three
-  persons, new persons in the same room can pass for another place.
-  Adapting an adapted model starts again from the trained classifier, so give all footage each time. The
-  accuracy in the card is still that of the training's camera. A bundle gives a bundle, and needs torch only
-  if its predictions do. On Windows, this command needs WSL, but the new model does not.
-
-limits:
-  Without labels, adapting fails if the classes look like each other in the new place, as when lying seen
-  from above resembles standing. Labels help most if one class fills nearly all footage, and they are needed
-  if the model has no pretrained view. Adapting reads whole frames, so if you will label each person, give
-  clips of one person each. It takes about as long as a prediction of the footage.
-  Fine-tuned models, models of several labels per clip, and models of recordings from tracks or sensors alone
-  cannot be adapted. For other models of recordings, adapting only centres the features, and after ordinary
-  footage alone, the model can raise more false alarms. Such a model also seldom warns of another camera, so
-  measure it there."""
-_EXAMPLES = """examples:
-  cocon adapt ward_b/ --model results/videos/model --output ward_b_model
-  cocon adapt monday.mp4 acted/ --model results/videos/model --output ward_b_model   # acted/fall/a.mp4"""
-
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.epilog = f"{_RULES}\n\n{_EXAMPLES}"
     add = parser.add_argument
     add("videos", nargs="+", metavar="VIDEO", help="video files, folders or tables of one camera or place")
     add("--model", type=Path, required=True, metavar="FOLDER", help="results/<name>/model, or a bundle")

@@ -25,11 +25,10 @@ class IncompleteError(CoConError):
 
 def add_jobs(parser: argparse.ArgumentParser) -> None:
     """Declare the options that divide the videos among jobs; see :mod:`cocon.inference.archive`."""
-    add = parser.add_argument_group("many videos").add_argument
-    about = "use N cores of this machine, in a job for each GPU or for every few cores"
+    add = parser.add_argument
+    about = "divide the videos among jobs on N cores of this machine"
     add("--cores", type=positive_number, metavar="N", help=about)
-    about = "send the jobs to a cluster, as `cocon run` does: slurm, or the folder of a Snakemake profile"
-    add("--workflow-profile", metavar="PROFILE", help=about)
+    add("--workflow-profile", metavar="NAME", help="or on a cluster: slurm, or a profile folder")
     add("--part", type=Path, help=argparse.SUPPRESS)  # makes the command one of these jobs
 
 

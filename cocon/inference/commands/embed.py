@@ -1,9 +1,10 @@
 """Compute embeddings of videos with a model, an exported encoder, or pretrained models.
 
-The command decodes the videos, extracts their views with the settings of the training, and encodes them. It
-writes one row per video, or per window; with several views also their concatenation. Videos that cannot be
-decoded are listed and have no row; the exit status is then 3. Each video's rows are kept in the folder
-.NAME.kept beside the output, so the same command computes only the videos that are new or changed.
+The same command computes only the videos that are new or changed.
+
+Examples:
+    cocon embed new/ --model results/videos/model --per-window --output new.h5
+    cocon embed clips/ --encoder exported/ --output embeddings.npz
 """
 
 from __future__ import annotations
@@ -21,28 +22,9 @@ from cocon.own.commands.arguments import add_columns, add_views, videos_of, view
 if TYPE_CHECKING:
     from cocon.inference.embedding import EmbeddingSpace
 
-_FORMAT = """the vector of a view:
-  --encoder            the mean of the view's features over windows, with unit norm
-  --model              the longer vector of the search, which also has statistics over time: standardised,
-                       and multiplied by the square root of the view's weight in the ensemble
-  --published-models   the pretrained model's features, averaged over windows of 2.4 s
-  A video of over about five minutes is computed in chunks of 48 s, and no window crosses between two chunks.
-  Only a clip with files of other modalities stays whole. A stopped command resumes inside a long video.
-  Another model, or adding --per-window, computes all videos again.
-
-the arrays of .h5 and .npz, with n rows:
-  ids, start, end (n)         the video's path as given, and the row's time range in seconds
-  rgb, flow, ... (n, D)       the vectors, float32
-  multi_view (n, views * D)   all views, concatenated
-  video_ids, video_paths, video_status, video_reason
-                              an entry for every video, also for one that could not be decoded
-  encoder                     config.json as text, or the sources and checksums of the models
-  A .csv has the columns id, start, end, status, reason, rgb_0, and so on."""
-
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.epilog = _FORMAT
     add = parser.add_argument
     add("videos", nargs="*", metavar="VIDEO", help="files, folders or tables; paths, as given, are the ids")
     add(

@@ -1,21 +1,15 @@
-"""``cocon model``: write the model of a dataset, one folder with all that predict and search need.
+"""Copy a model with all networks that it runs, for use offline. The workflow also fits models by it.
 
-Its classifier is fitted on all labelled videos. Without classes it has none: it then embeds and searches.
-With --bundle, it copies a model with all networks that it runs, for use offline:
-`cocon model --bundle results/videos/model --output shipped/`.
-That replaces an earlier bundle of the same dataset with mostly the same classes, and refuses the folder of
-any other model. An adapted bundle is kept as NAME.old, unless the new model was adapted to a folder of the
-same name.
-With --output alone, it adds the ONNX files to a model that lacks them.
+A bundle replaces an earlier one of the same dataset with mostly the same classes, and refuses the folder
+of any other model. An adapted bundle is kept as NAME.old, unless both were adapted to folders of one
+name.
 
-The bundle of a default model of clips needs torch if its project began on a machine with a GPU, since it then
-has V-JEPA 2, and X-CLIP is not in int8. So does a bundle with a pretrained model other than X-CLIP, DINOv2
-and MobileNet, with a large backend such as RAFT, or with a plugin that uses torch. Predictions on a GPU, and
-texts for --labels or for a search, always need torch.
+Examples:
+    cocon model --bundle results/videos/model --output shipped/
+    cocon model --output results/videos/model    # adds missing ONNX files
 
-A fine-tuned model predicts from one crop, so a protocol with test_crops: 10 can report a higher figure. Its
-timelines have no threshold by default, and its embeddings and search use the encoders from before the
-fine-tuning.
+A model's classifier is fitted on all labelled videos. Without classes it has none: it then embeds and
+searches.
 """
 
 import argparse

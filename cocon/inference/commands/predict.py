@@ -1,10 +1,8 @@
 """Label videos with a model, or by the names of classes without any training.
 
-Every video gets a row: video, label, score, and a reason if it is unlike the training, is damaged, or cannot
-be read. Only the last gives the exit status 3. A model of recordings gives its warnings of another subject or
-scene in the terminal and in --summary. With --output or --summary, each video's result is kept in the folder
-.NAME.kept beside that file, so the same command computes only the videos that are new or changed.
-The address of a stream, or the number of a camera, is watched until Ctrl-C; its rows are appended to a .csv.
+Examples:
+    cocon predict new/ --model results/videos/model --output labels.csv
+    cocon predict match.mp4 --model results/videos/model --timeline
 """
 
 from __future__ import annotations
@@ -48,125 +46,42 @@ log = logging.getLogger(__name__)
 TrueLabels = Mapping[str, str | None]
 
 _DEFAULT_PAGE = Path("explanation.html")
-_RULES = """true labels, for --evaluate:
-  Folders and labels match a class whatever their capitals, spaces, hyphens and underscores: Sit Down/ is
-  sit_down. The class of a video is named by
-    test/                            the nearest folder inside test/ that has the name of a class
-    ward_b/ acted/fall/              fall/, unless it holds all the videos or the folder of another class
-    test/fall/Ann/ test/walk/Bob/    fall/ and walk/, since they lie side by side
-  Only if that gives no class at all does any folder of the typed path count, so that test/fall/ can be
-  scored alone. A video directly in test/ counts as wrong, and copies of one file count once.
-  A table is read as in training, with the training's --column where it has those columns. Rows with the
-  split none are left out, and of several splits the first counts. Its videos may lie in a folder beside it;
-  those of a published list may lie anywhere below the list's folder, or below the working folder that holds
-  it. A second label is refused for a model of one label. A .csv of whole videos gains the column true_label,
-  which is empty for the videos that are left out.
-
-what --evaluate counts:
-  The interval allows for groups, which are a table's column group or the folders below the classes. Videos
-  that the model has learned from, also in an adaptation, are left out; if none is left, that is an error.
-  With --timeline, the annotated time that the model has learned is left out. A model of clips that reads rgb
-  also recognises a clip that was encoded again, scaled, mirrored, or trimmed by up to a quarter at either
-  end. A fine-tuned model has not learned its test clips.
-
-thresholds:
-  With two classes, the likelier one always has a score of 0.5 or more, so a lower threshold has no effect.
-  With several labels, the value replaces the threshold of each label, so 0 lists every score. The threshold
-  of timelines is stored in model.json.
-
---explain:
-  The shares of the views are log-odds. Their sum is the lead of the label over the second likeliest class,
-  or with several labels over the label's threshold. Each of six moments is frozen in turn, and each of 5 x 5
-  cells is covered in turn; a bar or an orange cell shows how far the log-odds fall. A pale map means that no
-  single cell is needed. Second cameras, tracks and sensors get only a share, and a fine-tuned model of
-  several views gives no shares.
-
-outputs of timelines:
-  The last time bin may be shorter, or up to 0.5 s longer. Several .npz files of one model are joined, if
-  their videos have different names. To jump in the video, open the .html as a file or from a server with
-  range requests. Labels in an .mp4 use the system's fonts; Arabic, Hebrew, Indic scripts and Thai also need
-  FriBiDi (apt install libfribidi0 fonts-noto-core). A label that cannot be drawn appears by its number.
-
---per-person:
-  The columns x, y, width and height are the person's median box in pixels. Timelines and summaries cover
-  only the time in which the person is in view, and a latency counts from the start of that time. A video
-  without anybody gets one row with the reason 'no person was found', and no row in the summary.
-
-kept results:
-  Another threshold, duration, time bin or further output computes nothing. Another model, --labels, --fast,
-  --timeline or --per-person computes all videos, and the former results stay. Another --rate, --read-as or
-  offset computes the videos that it applies to. Timelines also resume inside a long video. What could not be
-  read, and a damaged result, is computed again. A video is recognised by all bytes of its files, so a renamed
-  one is read but not computed. Move, copy or rename the folder .NAME.kept together with its output. An
-  upgrade that corrects the answers of your model computes all videos again.
-
-jobs, with --workflow-profile or --cores:
-  The command downloads the networks that the nodes need, and divides the videos into parts of equal
-  duration; it has no dry run. Each job loads the model, so a few clips are faster without jobs. A job
-  requests four threads unless you give --threads, and a GPU unless you give --device cpu. It requests four
-  hours, or twice its estimated time if that is more; the profile's set-resources changes that for the rules
-  predict and embed. A failed job is retried twice, or as the profile's retries says. If it still fails, no
-  output is written, and the same command computes what is left. A damaged video fails no job. Outputs other
-  than CSV need the memory for all results, so write them from a compute node if the login node is small.
-
-cameras and streams:
-  --per-person, --threshold, --top-k, --fast and --labels apply. The column time is this computer's clock;
-  start and end are seconds since the first frame. Answers resume one window after a gap in the frames. A
-  stream that breaks off or is silent for 10 s is reconnected. The .csv stays intact after a kill.
-  In a password, write / ? # % as the codes %2F %3F %23 %25. An address that ends like a video file, such as
-  door.mp4, is refused unless you append a ? to it; live.mp4 and stream.mp4 need none. An address in a table
-  is never contacted. A number is a camera unless a file or folder has that name. On macOS, the first start
-  waits 20 s for your permission to use the camera.
-  A window is as long as a typical training clip, up to 15 s, and a slow model skips windows. A model of
-  recordings sees 15 s and labels the last second, so it may miss brief events and a subject that rests
-  throughout. A model that also reads a second camera, tracks or a sensor cannot watch a stream."""
-_EXAMPLES = """examples:
-  cocon predict new/ --model results/videos/model --output labels.csv
-  cocon predict new/ --model results/videos/model --threshold 0.7   # or 'none of the classes'
-  cocon predict new/a.mp4 --model results/videos/model --explain --output why.html
-  cocon predict match.mp4 --model results/videos/model --timeline --output match.html --output match.npz
-  cocon predict match.mp4 --model results/videos/model --timeline --per-person --output labelled.mp4
-  cocon predict match.npz --timeline --threshold 0.8 --output match.vtt   # from the kept scores
-  cocon predict archive/ --model results/videos/model --timeline --summary bouts.csv --workflow-profile slurm
-  cocon predict new/ --model results/videos/model --timeline --view tracks=new_dlc/
-  cocon predict rtsp://HOST/PATH --model results/videos/model --output seen.csv   # or 0, the first camera
-  cocon predict new/ --labels "climbing stairs" pouring"""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.epilog = f"{_RULES}\n\n{_EXAMPLES}"
     add = parser.add_argument
-    about = "video files, ranges such as a.mp4@12-15.5, folders, tables; or .npz files of --output"
-    add("videos", nargs="*", metavar="VIDEO", help=about)
-    add("--model", "--in", type=Path, metavar="FOLDER", help="results/<name>/model, or results/<name>")
-    add("--labels", nargs="+", metavar="TEXT", help="zero-shot: names of classes, for a pretrained model")
-    add("--fast", action="store_true", help="use the model's second classifier, of cheaper views")
-    about = "find and track the persons, and label each; rows gain the person's number and box (px)"
-    add("--per-person", action="store_true", help=about)
-    add("-k", "--top-k", type=int, metavar="K", help="a row for each of the K likeliest classes (default: 1)")
-    about = (
-        "score from 0 to 1 below which the label is 'none of the classes'; default: no threshold for whole"
+    add(
+        "videos",
+        nargs="*",
+        metavar="VIDEO",
+        help="files, ranges such as a.mp4@12-15.5, folders, tables, .npz files of --output, a stream's"
+        " address or a camera's number",
     )
-    about += " videos, and the model's own for timelines and for several labels per clip"
-    add("--threshold", type=float, help=about)
-    about = ".csv; .npz to keep all scores; .mp4 for one video with its labels drawn in; .html for --explain;"
-    about += " for timelines also .json (Label Studio), and of one video .eaf (ELAN), .vtt and .html;"
-    about += " may be repeated. Default: the terminal"
-    add("--output", type=output_file, action="append", default=[], metavar="FILE", help=about)
-    about = "also print the accuracy: the true labels are the videos' folders, or a table's column label"
-    about += "; videos that the model has learned from are left out"
-    add("--evaluate", action="store_true", help=about)
-    about = "also write a page on why each clip got its labels, which costs 33 predictions of it: the .html"
-    about += f" of --output, or {_DEFAULT_PAGE}"
+    add("--model", "--in", type=Path, metavar="FOLDER", help="results/<name>/model, or results/<name>")
+    add("--labels", nargs="+", metavar="TEXT", help="in place of a model: names of classes (zero-shot)")
+    add("--fast", action="store_true", help="use the model's cheaper, less accurate classifier")
+    add("--per-person", action="store_true", help="track the persons, and label each")
+    add("-k", "--top-k", type=int, metavar="K", help="a row for each of the K likeliest classes")
+    add("--threshold", type=float, metavar="P", help="scores below this give 'none of the classes'")
+    add(
+        "--output",
+        type=output_file,
+        action="append",
+        default=[],
+        metavar="FILE",
+        help=".csv, .npz, or .mp4 with the labels drawn in; for timelines also .html, .vtt, .eaf and "
+        ".json; repeatable",
+    )
+    add("--evaluate", action="store_true", help="print the accuracy against folders' or a table's labels")
+    about = f"write why each clip got its label, to the .html of --output or to {_DEFAULT_PAGE}"
     add("--explain", action="store_true", help=about)
     add = parser.add_argument_group("timelines").add_argument
     add("--timeline", action="store_true", help="rows of start, end, label and score along each video")
-    add("--min-duration", type=float, metavar="S", help="seconds of a segment; default: the model's")
-    add("--table", type=Path, metavar="FILE", help="for --evaluate: the folder's events, as for `cocon run`")
-    about = "what the unmarked time of --table is; default: as in the model's training"
-    add("--unmarked", choices=("auto", "background", "unknown"), help=about)
-    about = ".csv with count, durations, latency and share per video and class, and a table's own columns"
+    add("--min-duration", type=float, metavar="S", help="the shortest segment, s (default: the model's)")
+    add("--table", type=Path, metavar="FILE", help="the true events, for --evaluate")
+    add("--unmarked", choices=("auto", "background", "unknown"), help="the time between these events")
+    about = ".csv with counts and durations per video and class"
     add("--summary", type=output_file, metavar="FILE", help=about)
     add("--bin-duration", type=float, metavar="S", help="divide the summary into time bins of S seconds")
     add_jobs(parser)
@@ -175,11 +90,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_interpreters(parser)
     add_batch_size(parser)
     add_device(parser)
-    finetuned = parser.add_argument_group("with fine-tuned classifiers in place of a model")
+    finetuned = parser.add_argument_group("fine-tuned classifiers in place of a model")
     add = finetuned.add_argument
-    add("--classifiers", nargs="+", metavar="VIEW=FILE", help="classifiers written by `cocon finetune`")
+    add("--classifiers", nargs="+", metavar="VIEW=FILE", help="what `cocon finetune` wrote")
     add("--settings", default="{}", help="ensemble, the weights of the views: JSON or a file")
-    about = "in place of videos: a folder with one folder of shards per view"
+    about = "label extracted views in place of videos"
     add_shards(finetuned, required=False, help=about)
     add_workers(finetuned)
 

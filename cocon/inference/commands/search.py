@@ -1,10 +1,11 @@
 """Find the videos or moments that are most like an example or a text.
 
-A whole video finds whole videos, ranked as in the reported retrieval. A range or a text finds windows.
-The score of an example is the weighted mean of the views' cosines, and that of a text is its cosine in a
-pretrained model with a text encoder; a project of recordings downloads xclip at its first such search.
-A new example with other modalities needs its --view options, or only the videos are compared.
-The first search writes an index into results/<name>/search/, which you may delete.
+An example's score is the weighted mean of the views' cosines, and a text's is its cosine in xclip, which
+a project of recordings downloads at its first such search. Without --view, only the videos are compared.
+
+Examples:
+    cocon search match.mp4@1:02-1:05 --in results/videos --output found.html
+    cocon search "somebody draws a bow" --in results/videos -k 3
 """
 
 import argparse
@@ -20,18 +21,11 @@ from cocon.text.terminal import aligned, printable, say
 
 log = logging.getLogger(__name__)
 
-_EXAMPLES = """examples:
-  cocon search clip.mp4 --in results/videos -k 10
-  cocon search match.mp4@1:02-1:05 --in results/videos --output found.html
-  cocon search "somebody draws a bow" --in results/videos --output found.csv
-  cocon search clip.mp4 --in embeddings.h5 --encoder exported/
-  cocon search "a dog" --in index.h5   # a file that `cocon embed` has made with xclip"""
 _COLUMNS = ["video", "start", "end", "score"]
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    parser.epilog = _EXAMPLES
     add = parser.add_argument
     add("query", metavar="QUERY", help="a video, a range of one (clip.mp4@12-15.5), or an English text")
     about = "results/<name> of a project, or a .h5 or .npz file of `cocon embed`"

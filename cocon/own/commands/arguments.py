@@ -22,16 +22,8 @@ if TYPE_CHECKING:
 
 def add_columns(parser: argparse.ArgumentParser) -> None:
     """Declare ``--column``, which :func:`columns_of` reads."""
-    parser.add_argument(
-        "--column",
-        action=AppendByKey,
-        key=_column_key,
-        metavar="KEY=NAME",
-        help="for a table with unusual column names: the column or tier with the video, label, start, end, "
-        "duration or observer, as label=Verhalten; unit=s, ms, min or frames; reference=NAME, the "
-        "observer to learn from; for several labels per clip, separator=CHARACTER, space or auto, and "
-        "empty=none. May be repeated",
-    )
+    about = "a table's unusual column, as label=Verhalten; repeatable"
+    parser.add_argument("--column", action=AppendByKey, key=_column_key, metavar="KEY=NAME", help=about)
 
 
 def _column_key(text: str) -> str | None:
@@ -82,24 +74,20 @@ def motif_count(text: str) -> int:
 
 def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> None:
     """Declare the options for observed views, which :func:`views_of` reads."""
-    add = partial(parser.add_argument_group("other modalities").add_argument, action="append")
-    about = "a second video, tracks or a sensor's file for each video, as side=camera2/; may be repeated; "
-    about += "flow and mask name folders of precomputed images"
-    add("--view", metavar="NAME=FOLDER", help=about)
+    add = partial(parser.add_argument, action="append")
+    add("--view", metavar="NAME=FOLDER", help="a second camera, tracks or a sensor; repeatable")
     if training:
-        about = "like --view, but used only in pretraining: no prediction needs it"
-        add("--training-view", metavar="NAME=FOLDER", help=about)
-    about = "frames per second of image folders, or rows per second of files without timestamps; default: "
+        add("--training-view", metavar="NAME=FOLDER", help="like --view, but only for the pretraining")
+    about = "frames or rows per second of files without times"
+    add("--rate", action=AppendByKey, key=_name_before_value, metavar="[NAME=]HZ", help=about)
     add(
-        "--rate",
+        "--read-as",
         action=AppendByKey,
         key=_name_before_value,
-        metavar="[NAME=]HZ",
-        help=about + ("25, or the video's frames" if training else "as in training"),
+        metavar="COLUMN=ROLE",
+        help="how to read a column of tracks or sensors: ignore, channel, keypoint, individual, "
+        "sensor, frame, or a unit of time",
     )
-    about = "overrides how a column of these files is read: ignore, channel, keypoint, individual, "
-    about += "sensor, frame, or times in h, min, s, ms, us or ns; may be repeated"
-    add("--read-as", action=AppendByKey, key=_name_before_value, metavar="COLUMN=ROLE", help=about)
 
 
 def _name_before_value(text: str) -> str:

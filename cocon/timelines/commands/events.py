@@ -1,29 +1,8 @@
 """Fit the classifier of timelines on annotated recordings, and measure it on held-out time.
 
-The pretraining leaves out the held-out time, and 3 s to either side. A new recording can join the test, or
-replace the quarters of recordings. Unless the table has test rows, the test is chosen again, and the encoders
-are pretrained again, in two cases. One is that your groups join recordings, and a whole group can be tested
-while none is yet. The other is that you have annotated some of every held-out recording, but marked no event
-there. In results/<name>/events.csv, the split is empty for time that only the saved model learns. If the
-held-out time has no event, events.json has no_accuracy, and the model's metrics_ is empty.
-
-events.json has the following metrics, in which unknown time never counts:
-  frame accuracy    the share of frames, ten a second, with exactly the right classes; without point events
-  frame F1, AP      a class's F1 and average precision over frames; the model's are their means over classes
-  F1@0.1, 0.25, 0.5 segmental F1 (Lea et al. 2017): a found event is right if its intersection over union with
-                    a true event of its class reaches this value, and a point event within 0.5 s
-  points            precision, recall and F1: each true point is paired with at most one found point, within
-                    two frames and within 0.5 s; a found time counts as its nearest frame
-  count error       the errors in each recording's number of points, summed, as a share of all true points
-  edit              the agreement in the order of classes, averaged over recordings:
-                    100 * (1 - Levenshtein distance / longer sequence)
-  boundary error    the median distance of starts and ends from the true ones; boundaries beside unknown time
-                    count only if a class has no others
-  false alarms      per hour: found events that touch no true event of their class
-  false seconds     per hour: the time in which a class is found but is not happening
-
-summary.json compares the views, pretrained and untrained, by their probe accuracy, which is the frame
-accuracy of a smaller classifier.
+Examples:
+    cocon events --table events.csv --instants rgb=rgb.npz flow=flow.npz --output events
+    cocon events --table events.csv --instants rgb=rgb.npz flow=flow.npz --frame-rate 30 --output events
 """
 
 import argparse

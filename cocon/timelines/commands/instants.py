@@ -1,4 +1,10 @@
-"""Compute the features of every time step of stored recordings, for the classifier of timelines."""
+r"""Compute the features of every time step of stored recordings, for the classifier of timelines.
+
+Examples:
+    cocon instants --manifest manifest.csv --shards shards --view motion --output motion.npz
+    cocon instants --manifest manifest.csv --shards shards --view rgb --checkpoint rgb.safetensors \
+        --output rgb.npz
+"""
 
 import argparse
 import contextlib

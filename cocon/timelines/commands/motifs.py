@@ -1,4 +1,9 @@
-"""Find the behaviours that recur in recordings without labels, and fit a classifier of these motifs."""
+"""Find the behaviours that recur in recordings without labels, and fit a classifier of these motifs.
+
+Examples:
+    cocon motifs --instants rgb=rgb.npz flow=flow.npz --motifs 12 --output motifs.json
+    cocon motifs --instants rgb=rgb.npz flow=flow.npz --motifs 12 --motif-names names.csv --output motifs.json
+"""
 
 import argparse
 from pathlib import Path

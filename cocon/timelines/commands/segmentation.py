@@ -1,4 +1,11 @@
-"""Evaluate the features of time steps by the frame accuracy of a probe on held-out recordings."""
+r"""Evaluate the features of time steps by the frame accuracy of a probe on held-out recordings.
+
+Examples:
+    cocon segmentation --table events.csv --instants rgb=rgb.npz --pretraining cmc --view rgb \
+        --output rgb.json
+    cocon segmentation --table events.csv --instants rgb=rgb.npz flow=flow.npz --pretraining cmc \
+        --output all.json
+"""
 
 import argparse
 from pathlib import Path
