@@ -164,7 +164,7 @@ def test_every_package_has_its_line(repository: Path) -> None:
     assert [name for name in named if not (folder / name).exists()] == []
 
 
-@pytest.mark.parametrize("way", ["the paper's run", "one prediction"])
+@pytest.mark.parametrize("way", ["the paper's run", "your own folder", "one prediction"])
 def test_a_guided_way_names_files_that_exist(repository: Path, way: str) -> None:
     section = (repository / "CONTRIBUTING.md").read_text().split(f"### Follow {way}\n")[1].partition("\n#")[0]
     _, _, *cells = re.findall(r"^\|.*\| (.+) \|$", section, re.M)

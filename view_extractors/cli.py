@@ -115,8 +115,14 @@ def build_parser() -> argparse.ArgumentParser:
 def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
     parser.set_defaults(run=_extract_all, view=view)
     add = parser.add_argument
-    about = "videos, folders of videos, or folders of numbered images"
-    add("videos", nargs="*", type=Path, metavar="VIDEO", help=about)
+    add(
+        "videos",
+        nargs="*",
+        type=Path,
+        metavar="VIDEO",
+        help="videos, or folders of videos or of numbered images; ids are the paths below a folder, "
+        "without suffixes",
+    )
     add("--manifest", type=Path, help="in their place, a CSV of id, path and perhaps start, end")
     add("--shard", type=int, default=0, metavar="K", help="extract part K of the videos (from 0)")
     add("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")

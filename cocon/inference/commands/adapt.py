@@ -1,11 +1,16 @@
-"""Adapt a model to another camera or place, from footage of it. The first model stays as it is.
+"""Adapt a model or a bundle to another camera or place, from footage of it. The first model stays as it is.
 
 Give 30 clips or more, or some minutes of uncut video, in which every class occurs. They need no labels,
-but one per class helps: put such clips into folders with the names of their classes.
+but one per class helps: put such clips into folders with the names of their classes. If the model sees no
+clear difference from its training, only your labels change its answers.
 
 Examples:
     cocon adapt ward_b/ --model results/videos/model --output ward_b_model
     cocon adapt monday.mp4 acted/ --model results/videos/model --output ward_b_model
+
+Unless every class has a label, adapting needs eight clips, and two per class. It refuses footage in which
+nothing varies, and fully labelled footage that lacks half of the classes. A video is cut into clips if it is
+longer than both 10 s and four training clips.
 """
 
 from __future__ import annotations

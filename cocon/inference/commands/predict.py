@@ -80,7 +80,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--timeline", action="store_true", help="rows of start, end, label and score along each video")
     add("--min-duration", type=float, metavar="S", help="the shortest segment, s (default: the model's)")
     add("--table", type=Path, metavar="FILE", help="the true events, for --evaluate")
-    add("--unmarked", choices=("auto", "background", "unknown"), help="the time between these events")
+    about = "the time between events (default: as in training)"
+    add("--unmarked", choices=("auto", "background", "unknown"), help=about)
     about = ".csv with counts and durations per video and class"
     add("--summary", type=output_file, metavar="FILE", help=about)
     add("--bin-duration", type=float, metavar="S", help="divide the summary into time bins of S seconds")
