@@ -13,7 +13,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 from PIL import Image
 
-from benchmarks.video_files import moving, silence, turn, write
 from cocon.datasets.manifest import Video
 from cocon.own.tables.ranges import with_ranges
 from cocon.own.tables.time_columns import RangeColumns
@@ -29,6 +28,7 @@ from cocon.video import (
     picture_delay,
     picture_start,
 )
+from tests.video_files import moving, silence, turn, write
 
 FILES = Path(__file__).parent / "files"
 
