@@ -137,11 +137,9 @@ def _read_configuration() -> None:
 
 
 def _prepare(command: Sequence[str]) -> None:
-    if command[0] == "view_extractors":
-        preloader.import_extractors()
     if command[0] == "snakemake" or command[1:2] == ["run"]:
         _prepare_workflows()
-    if command[0] == "cocon":
+    if command[0] in ("cocon", "view_extractors"):
         preloader.import_command(command)
     if command[0] in ("tests.program", "cocon.machine.gpu.choice"):
         preloader.import_command(["cocon", "pretrain"])
@@ -149,7 +147,7 @@ def _prepare(command: Sequence[str]) -> None:
 
 @functools.cache
 def _prepare_workers() -> None:
-    preloader.import_extractors()
+    preloader.import_command(["view_extractors"])
     once.run_litert_once()
     for name in _OF_WORKERS:
         importlib.import_module(name)

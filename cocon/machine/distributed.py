@@ -60,28 +60,14 @@ def sum_with_gradient(x: Tensor) -> Tensor:
     """Return the elementwise sum of ``x`` over all processes; gradients flow back to each.
 
     Args:
-        x: the same shape on every process.
+        x: the same shape on every process; small, since each gets all summands.
 
     Returns:
         ``x`` itself when torch.distributed is not initialised or there is one process.
     """
     if rank_and_world_size()[1] == 1:
         return x
-    total: Tensor = _Sum.apply(x)  # type: ignore[no-untyped-call]
-    return total
-
-
-class _Sum(torch.autograd.Function):
-    @staticmethod
-    def forward(ctx: Any, x: Tensor) -> Tensor:
-        total = x.contiguous().clone()
-        dist.all_reduce(total)
-        return total
-
-    @staticmethod
-    @once_differentiable
-    def backward(ctx: Any, grad: Tensor) -> Tensor:
-        return _Sum.forward(ctx, grad)
+    return gather_together({"x": x[None]})["x"].sum(0)
 
 
 class _Gather(torch.autograd.Function):

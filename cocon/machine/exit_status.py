@@ -77,7 +77,7 @@ def run(command: Callable[[], object], prefix: str, *, goes_on: str = "") -> int
     system.write_utf8()
     system.load_openmp_of_torch()
     try:
-        with _signals_stop():
+        with signals_handled(_stop):
             try:
                 command()
             finally:  # now, not at interpreter exit, where an error cannot be handled
@@ -114,7 +114,7 @@ def explain(error: BaseException) -> CoConError | None:
         )
     if gpu_error := explain_gpu(error):
         return gpu_error
-    if _is_out_of_memory(error):
+    if isinstance(error, MemoryError) or (isinstance(error, RuntimeError) and _NO_MEMORY.search(str(error))):
         return CoConError("not enough memory", _HINTS[errno.ENOMEM])
     if isinstance(error, BrokenExecutor):
         return CoConError("a worker process has died, perhaps for lack of memory", _HINTS[errno.ENOMEM])
@@ -144,31 +144,22 @@ def _name(error: OSError) -> str:
     return name + second
 
 
-def _is_out_of_memory(error: BaseException) -> bool:
-    if isinstance(error, MemoryError):
-        return True
-    return isinstance(error, RuntimeError) and bool(_NO_MEMORY.search(str(error)))
-
-
 @contextlib.contextmanager
-def _signals_stop() -> Iterator[None]:
-    """Make Ctrl-C and SIGTERM raise :class:`Stopped` in the main thread; a second one stops at once.
+def signals_handled(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]:
+    """Let a function handle Ctrl-C and SIGTERM within a block, if this is the main thread.
 
     A signal that is ignored, as by nohup or in the background of a shell, stays ignored.
     """
-
-    def stop(number: int, frame: FrameType | None) -> None:
-        raise Stopped(number)
-
-    previous = {}
-    if threading.current_thread() is threading.main_thread():
-        heard = [number for number in SIGNALS if signal.getsignal(number) is not signal.SIG_IGN]
-        previous = {number: signal.signal(number, stop) for number in heard}
-    try:
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    with contextlib.ExitStack() as stack:
+        for number in SIGNALS:
+            if is_main_thread and signal.getsignal(number) not in (signal.SIG_IGN, None):
+                stack.callback(signal.signal, number, signal.signal(number, handler))
         yield
-    finally:
-        for number, handler in previous.items():
-            signal.signal(number, handler)
+
+
+def _stop(number: int, frame: FrameType | None) -> None:
+    raise Stopped(number)
 
 
 @contextlib.contextmanager
@@ -186,7 +177,7 @@ def stops_raised_again(tell: Callable[[], object]) -> Iterator[None]:
         raise Stopped(number)
 
     try:
-        with _handlers_replaced(stop):
+        with signals_handled(stop):
             yield
     finally:
         if received:
@@ -201,22 +192,11 @@ def stops_postponed() -> Iterator[None]:
     """
     received: list[int] = []
     try:
-        with _handlers_replaced(lambda number, frame: received.append(number)):
+        with signals_handled(lambda number, frame: received.append(number)):
             yield
     finally:
         for number in received:
             signal.raise_signal(number)
-
-
-@contextlib.contextmanager
-def _handlers_replaced(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]:
-    """Replace Python's handlers of :data:`SIGNALS` within a block, if this is the main thread."""
-    is_main_thread = threading.current_thread() is threading.main_thread()
-    with contextlib.ExitStack() as stack:
-        for number in SIGNALS:
-            if is_main_thread and callable(signal.getsignal(number)):  # not ignored, as by nohup
-                stack.callback(signal.signal, number, signal.signal(number, handler))
-        yield
 
 
 def _show_traceback(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:

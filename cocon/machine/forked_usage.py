@@ -6,12 +6,10 @@ The job's supervisor therefore appends what it has used to a file in the server'
 
 import contextlib
 import json
-import mmap
 import os
 import shutil
 import threading
 import time
-from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from itertools import chain, repeat
@@ -73,30 +71,23 @@ def wait_and_note(job: int, client: int, folder: Path) -> int:
     return os.waitstatus_to_exitcode(status)
 
 
-def _parent_and_pages(process: int) -> tuple[int, int]:
-    """Return the parent of a process and its resident pages, the fields 4 and 24 of proc_pid_stat(5)."""
-    after_name = Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2].split()
-    return int(after_name[1]), int(after_name[21])
-
-
 def _with_ancestors(process: int) -> Iterator[int]:
     while process > 1:
         yield process
-        process, _ = _parent_and_pages(process)
+        after_name = Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2]
+        process = int(after_name.split()[1])  # the parent, see proc_pid_stat(5)
 
 
 def _resident_bytes(job: int) -> int:
     """Return the sum of the resident sizes of a process and its descendants."""
-    children = defaultdict(list)
-    pages = {}
-    for process in map(int, filter(str.isdecimal, os.listdir("/proc"))):
-        with contextlib.suppress(OSError):  # it has ended meanwhile
-            parent, pages[process] = _parent_and_pages(process)
-            children[parent].append(process)
-    family = [job]
-    for member in family:
-        family += children.pop(member, [])
-    return mmap.PAGESIZE * sum(pages.get(member, 0) for member in family)
+    import psutil  # most jobs end before their first sample
+
+    total = 0
+    with contextlib.suppress(psutil.Error):  # the job has ended meanwhile
+        for process in (psutil.Process(job), *psutil.Process(job).children(recursive=True)):
+            with contextlib.suppress(psutil.Error):
+                total += process.memory_info().rss
+    return total
 
 
 def folder_of_server() -> Path | None:

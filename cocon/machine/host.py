@@ -1,14 +1,12 @@
-"""What a run needs to know of its machine and its process: cores, GPUs and commands."""
+"""What a run needs to know of its machine and its process: cores, nodes and commands."""
 
 import os
 import platform
 import sys
-from collections.abc import Mapping
 from pathlib import Path
 
 from cocon import system
 from cocon.files import write_text
-from cocon.machine.gpu.cards import visible_devices
 
 _IMPORTED_IN = os.getpid()
 #: among the flags of a process in Linux's ``/proc/<pid>/stat``
@@ -51,14 +49,9 @@ def processor() -> str:
     return names[0] if names else platform.machine()
 
 
-def gpu_count(environment: Mapping[str, str] = os.environ) -> int:
-    """Return the number of GPUs that jobs may use; within a SLURM allocation, on all its nodes."""
-    return len(visible_devices(environment)) * allocated_nodes(environment)
-
-
-def allocated_nodes(environment: Mapping[str, str] = os.environ) -> int:
+def allocated_nodes() -> int:
     """Return the number of nodes of the SLURM allocation that this process runs in, or else 1."""
-    return int(environment.get("SLURM_JOB_NUM_NODES", "1"))
+    return int(os.environ.get("SLURM_JOB_NUM_NODES", "1"))
 
 
 def put_commands_on_path() -> None:

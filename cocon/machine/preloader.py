@@ -25,7 +25,6 @@ import shlex
 import shutil
 import signal
 import socket
-import struct
 import subprocess
 import sys
 import tempfile
@@ -50,8 +49,6 @@ log = logging.getLogger(__name__)
 PEAK_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
 #: the file descriptor of standard input, which becomes readable when the workflow ends
 _STDIN = 0
-#: the process, user and group at the other end of a socket
-_PEER = struct.Struct("3i")
 #: by the name of a client, the module that it runs
 _CLIENTS = {"cocon": "cocon", "view-extractors": "view_extractors"}
 #: What most extractions import. ONNX Runtime is not among them, since it may start a thread.
@@ -60,6 +57,7 @@ _OF_EXTRACTIONS = (
     "view_extractors.mask.selfie",
     "view_extractors.pose.movenet",
     "view_extractors.flow.tvl1.extractor",
+    "numba",
 )
 #: the folder of this process's server, once it has one
 _started: list[Path] = []
@@ -125,25 +123,19 @@ def server(program: Sequence[str], clients: Mapping[str, str], **environment: st
                 process.communicate(timeout=5)
 
 
-def import_command(command: Sequence[str]) -> None:
-    """Import the module of a command of ``cocon``, and the modules that its functions import."""
+def import_command(command: Sequence[str]) -> Sequence[str]:
+    """Import what a module with its arguments is likely to need, and return the commands that follow it."""
     installed_plugins()  # searched once here; each job loads them itself
-    for name in ("cocon.cli", *_modules_of(command[1])):
+    is_extraction = command[0] == "view_extractors"
+    for name in _OF_EXTRACTIONS if is_extraction else _modules_of(command[1]):
         importlib.import_module(name)
         if name == "numba":
-            start_numba()
-
-
-def import_extractors() -> None:
-    """Import the modules that a command of ``view-extractors`` is likely to need."""
-    installed_plugins()
-    for name in _OF_EXTRACTIONS:
-        importlib.import_module(name)
-    start_numba()
+            _start_numba()
+    return () if is_extraction else all_commands()[command[1]].followed_by
 
 
 @functools.cache
-def start_numba() -> None:
+def _start_numba() -> None:
     """Fill numba's registries, which takes 0.4 s of the first call of any kernel, even of a cached one."""
     from numba.core.registry import cpu_target
 
@@ -152,10 +144,11 @@ def start_numba() -> None:
 
 @functools.cache
 def _modules_of(command: str) -> list[str]:
+    """Return the modules that the functions of a command of ``cocon`` import."""
     entry = all_commands()[command]
     tree = ast.parse(inspect.getsource(importlib.import_module(entry.module)))
     named = [node.module or "" for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)]
-    return [name for name in named if name.startswith("cocon.")] + list(entry.slow_imports)
+    return ["cocon.cli", *(name for name in named if name.startswith("cocon.")), *entry.slow_imports]
 
 
 def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Sequence[str] = ()) -> NoReturn:
@@ -177,7 +170,7 @@ def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Se
         with listener.accept()[0] as client:
             size, files, *_ = socket.recv_fds(client, 8, 250)
             with contextlib.suppress(EOFError):  # the client was killed
-                request = marshal.loads(client.recv(int.from_bytes(size), socket.MSG_WAITALL))
+                asker, *request = marshal.loads(client.recv(int.from_bytes(size), socket.MSG_WAITALL))
                 command = request[0]  # the rest are the further arguments of _run
                 with contextlib.suppress(Exception):  # the job meets the same error, and reports it
                     ahead.extend(prepare(command) or ())
@@ -187,7 +180,7 @@ def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Se
                 _keep_finalisers_from_jobs()
                 if os.fork() == 0:
                     listener.close()
-                    _supervise(client, files, Path(folder))
+                    _supervise(client, asker, files, Path(folder))
                     status[0] = _run(files, *request)
                     if status[0] == 0 and os.path.isfile("/proc/self/fd/2"):
                         _log_usage(" ".join(command[:2]))
@@ -220,8 +213,8 @@ def _keep_finalisers_from_jobs() -> None:
         finaliser.atexit = False
 
 
-def _supervise(client: socket.socket, files: Sequence[int], folder: Path) -> None:
-    """Fork the job, and return in it; this process stands between it and the client."""
+def _supervise(client: socket.socket, asker: int, files: Sequence[int], folder: Path) -> None:
+    """Fork the job, and return in it; this process stands between it and its client, the ``asker``."""
     try:
         client.sendall(b"\0")
         if not client.recv(1):
@@ -235,7 +228,6 @@ def _supervise(client: socket.socket, files: Sequence[int], folder: Path) -> Non
         for file in files:
             os.close(file)
         threading.Thread(target=_forward_signals, args=(client, job), daemon=True).start()
-        asker, _, _ = _PEER.unpack(client.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, _PEER.size))
         client.sendall(b"%d\n" % forked_usage.wait_and_note(job, asker, folder))
     except OSError:  # the client is gone
         pass
@@ -333,13 +325,5 @@ def _leave(status: Sequence[int]) -> None:
     os._exit(status[0])
 
 
-def _prepare(command: Sequence[str]) -> Sequence[str]:
-    if command[0] == "view_extractors":
-        import_extractors()
-        return ()
-    import_command(command)
-    return all_commands()[command[1]].followed_by
-
-
 if __name__ == "__main__":
-    serve(_prepare, sys.argv[1:-1])
+    serve(import_command, sys.argv[1:-1])

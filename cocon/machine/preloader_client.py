@@ -20,7 +20,9 @@ def call(address: str, python: str, module: str, *arguments: str) -> None:
     # One of the listed files is the listing itself, which is closed by now.
     files = [int(name) for name in os.listdir("/proc/self/fd") if os.path.exists(f"/proc/self/fd/{name}")]
     ignored = [int(number) for number in SIGNALS if signal.getsignal(number) is signal.SIG_IGN]
-    request = marshal.dumps(([module, *arguments], os.getcwd(), dict(os.environ), files, ignored))
+    request = marshal.dumps(
+        (os.getpid(), [module, *arguments], os.getcwd(), dict(os.environ), files, ignored)
+    )
     server = socket.socket(socket.AF_UNIX)
 
     def forward(number: int, _: object) -> None:

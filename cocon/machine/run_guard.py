@@ -15,7 +15,7 @@ from types import FrameType
 
 from cocon import system
 from cocon.machine import watchdog
-from cocon.machine.exit_status import SIGNALS
+from cocon.machine.exit_status import SIGNALS, signals_handled
 
 #: Held while there is a guard. A workflow may use ours twice as a module, and each would send a signal.
 _guarding = threading.Lock()
@@ -41,7 +41,7 @@ def guarded_processes() -> Iterator[None]:
         stop_jobs = stack.enter_context(_watchdog(mark))
         os.environ[mark] = "1"
         stack.callback(os.environ.pop, mark, None)
-        stack.enter_context(_signals_passed_to(stop_jobs))
+        stack.enter_context(signals_handled(_handler_that_stops(stop_jobs)))
         yield
 
 
@@ -72,8 +72,7 @@ def _watchdog(mark: str) -> Iterator[Callable[[int], None]]:
         process.communicate(watchdog.DONE)
 
 
-@contextlib.contextmanager
-def _signals_passed_to(stop_jobs: Callable[[int], None]) -> Iterator[None]:
+def _handler_that_stops(stop_jobs: Callable[[int], None]) -> Callable[[int, FrameType | None], None]:
     former_handlers = {int(number): signal.getsignal(number) for number in SIGNALS}
 
     def stop(number: int, frame: FrameType | None) -> None:
@@ -90,8 +89,4 @@ def _signals_passed_to(stop_jobs: Callable[[int], None]) -> Iterator[None]:
             if is_first:
                 stop_jobs(number)
 
-    with contextlib.ExitStack() as stack:
-        for number, handler in former_handlers.items():
-            if handler not in (signal.SIG_IGN, None):  # ignored, as in the background of a script
-                stack.callback(signal.signal, number, signal.signal(number, stop))
-        yield
+    return stop

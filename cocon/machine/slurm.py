@@ -17,6 +17,7 @@ from cocon.files import write_text
 from cocon.machine.exit_status import SIGNALS
 from cocon.machine.gpu.cards import visible_devices
 from cocon.machine.gpu.lease import take_for_step
+from cocon.machine.host import allocated_nodes
 from cocon.machine.process_group import PATIENCE
 from cocon.system import WARNING_SIGNALS, ignore_unsupported
 from cocon.text import messages
@@ -121,7 +122,7 @@ def step(job: str, nodes: int, processes: int, threads: int, gpus: int, command:
     Raises:
         CoConError: the job has too few nodes.
     """
-    job_nodes = _nodes_of(job) if nodes > 1 or os.environ.get("SLURM_JOB_NUM_NODES", "1") != "1" else []
+    job_nodes = _nodes_of(job) if nodes > 1 or allocated_nodes() > 1 else []
     if nodes > max(1, len(job_nodes)):
         raise CoConError(
             f"{nodes} nodes are requested, SLURM has assigned {len(job_nodes)} to this job",

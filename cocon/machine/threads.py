@@ -67,11 +67,6 @@ def _begin(threads: int, flushes: bool) -> None:
     torch.set_flush_denormal(flushes)
 
 
-def has_pool() -> bool:
-    """Return whether :func:`parallel_map` has several threads here."""
-    return _pool.get() is not None
-
-
 def parallel_map(function: Callable[..., ResultT], *arguments: Iterable[Any]) -> list[ResultT]:
     """Map a function, in parallel within :func:`divided_threads`; grad mode and autocast carry over.
 
@@ -101,7 +96,7 @@ def parallel_networks(
     ``backward()`` reaches the weights; ``torch.autograd.grad`` and the hooks of DDP do not.
     """
     outputs = parallel_map(lambda network, x: network(x), networks, inputs)
-    if not has_pool() or not all(output.requires_grad for output in outputs):
+    if _pool.get() is None or not all(output.requires_grad for output in outputs):
         return outputs
     leaves = (output.detach().requires_grad_() for output in outputs)
     return list(_ParallelBackward.apply(outputs, *leaves))  # type: ignore[no-untyped-call]

@@ -5,10 +5,8 @@ signal has reached the whole group, as Ctrl-C does, or the run alone. The run wr
 request. If its pipe ends without :data:`DONE`, it has been killed.
 
 A job is a process of this group that has the variable ``MARK`` in its environment, or a descendant of one.
-No other process is signalled. This file is started for every run, and so imports little.
+No other process is signalled. This file is started for every run, and so imports nothing of ours.
 """
-
-from __future__ import annotations
 
 import contextlib
 import os
@@ -17,10 +15,8 @@ import signal
 import sys
 import time
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    import psutil
+import psutil
 
 #: The request to end without harming any process. Any other is the number of a signal that the run has got.
 DONE = b"\0"
@@ -94,8 +90,6 @@ def _kill(mark: str) -> None:
 
 
 def _is_srun(job: psutil.Process) -> bool:
-    import psutil
-
     try:
         return bool(job.name() == "srun")
     except psutil.Error:
@@ -103,8 +97,6 @@ def _is_srun(job: psutil.Process) -> bool:
 
 
 def _jobs(mark: str) -> set[psutil.Process]:
-    import psutil
-
     jobs = set()
     for number in filter(_is_in_group, psutil.pids()):
         with contextlib.suppress(psutil.Error):  # it has ended, or is another user's
@@ -122,8 +114,6 @@ def _is_in_group(process: int) -> bool:
 
 
 def _without_parent_among(jobs: set[psutil.Process]) -> set[psutil.Process]:
-    import psutil
-
     numbers = {job.pid for job in jobs}
     topmost = set()
     for job in jobs:
@@ -134,8 +124,6 @@ def _without_parent_among(jobs: set[psutil.Process]) -> set[psutil.Process]:
 
 
 def _send(number: signal.Signals, jobs: Iterable[psutil.Process]) -> None:
-    import psutil
-
     for job in jobs:
         # psutil also refuses if another process has its number by now.
         with contextlib.suppress(psutil.Error):

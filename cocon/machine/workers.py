@@ -27,13 +27,27 @@ _tasks: list[Callable[[], Any]] = []
 
 
 @contextlib.contextmanager
-def worker_pool(processes: int) -> Iterator[ProcessPoolExecutor]:
-    """Yield a pool of new interpreters, since forking a process that may have threads is not safe.
+def worker_pool(
+    processes: int, forked_for: Sequence[Callable[[], Any]] = ()
+) -> Iterator[ProcessPoolExecutor]:
+    """Yield a pool of new interpreters, or of forks that inherit the tasks ``forked_for``.
 
-    After an error or a signal in the block the workers end at once, as they do when their parent is killed.
+    Forking a process that may have threads is not safe. After an error or a signal in the block the workers
+    end at once, as they do when their parent is killed.
     """
-    with _pool(processes, "spawn") as pool:
-        yield pool
+    context = multiprocessing.get_context("fork" if forked_for else "spawn")
+    with ProcessPoolExecutor(processes, context, _begin, (messages.level(), forked_for)) as pool:
+        try:
+            yield pool
+        except BaseException:
+            manager: Any = pool._executor_manager_thread  # after this shutdown, the pool does not wait for it
+            workers = list((pool._processes or {}).values())  # a calling program may have further children
+            pool.shutdown(wait=False, cancel_futures=True)
+            for worker in workers:
+                worker.terminate()
+            if manager:  # it closes a pipe that Python writes to at its exit
+                manager.join(_PATIENCE)
+            raise
 
 
 def in_processes(make: Callable[[Task], Result], tasks: Sequence[Task], processes: int) -> Iterator[Result]:
@@ -55,7 +69,7 @@ def results_of(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
     if workers == 1:
         return [task() for task in tasks]
     if system.CAN_FORK and threading.active_count() == 1:
-        with _pool(min(workers, len(tasks)), "fork", tasks) as pool:
+        with worker_pool(min(workers, len(tasks)), forked_for=tasks) as pool:
             # Blocked in a fork until it has replaced the handlers of its parent.
             system.block_signals(SIGNALS, blocked=True)
             try:
@@ -69,25 +83,6 @@ def results_of(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
 
 def _run_task(number: int) -> Any:
     return _tasks[number]()
-
-
-@contextlib.contextmanager
-def _pool(
-    processes: int, method: str, tasks: Sequence[Callable[[], Any]] = ()
-) -> Iterator[ProcessPoolExecutor]:
-    context = multiprocessing.get_context(method)
-    with ProcessPoolExecutor(processes, context, _begin, (messages.level(), tasks)) as pool:
-        try:
-            yield pool
-        except BaseException:
-            manager: Any = pool._executor_manager_thread  # after this shutdown, the pool does not wait for it
-            workers = list((pool._processes or {}).values())  # a calling program may have further children
-            pool.shutdown(wait=False, cancel_futures=True)
-            for worker in workers:
-                worker.terminate()
-            if manager:  # it closes a pipe that Python writes to at its exit
-                manager.join(_PATIENCE)
-            raise
 
 
 def _begin(level: int, tasks: Sequence[Callable[[], Any]]) -> None:

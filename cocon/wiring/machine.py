@@ -12,7 +12,7 @@ from cocon.datasets.findings import named
 from cocon.machine.gpu.builds import CONDA_CUDA
 from cocon.machine.gpu.cards import card_called, listed_cards, visible_devices, within_reach
 from cocon.machine.gpu.choice import Survey, find_gpus
-from cocon.machine.host import allocated_nodes, available_cores, gpu_count
+from cocon.machine.host import allocated_nodes, available_cores
 from cocon.machine.memory import memory_mb
 from cocon.planning.gpu_start import GpuWork, prepare_gpus
 from cocon.planning.memory import MAY_NOT_FIT
@@ -49,7 +49,7 @@ class Machine:
         self._workflow = workflow
         self._project = project
         self._survey: Survey | None = None
-        self.gpus = Gpus(project.config, gpu_count(), self.is_cluster)
+        self.gpus = Gpus(project.config, len(visible_devices()) * allocated_nodes(), self.is_cluster)
         self.needs = Needs(project, self.gpus)
         self.memory_mb = 0
         self.largest_requests: Counter[str] = Counter()

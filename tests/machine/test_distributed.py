@@ -31,6 +31,10 @@ def worker(rank: int, folder: str) -> None:
         own = gather_together({"x": x})["x"], sum_with_gradient(x)
         assert own[0] is own[1] is x
         assert rank_and_world_size() == (0, 1)
+    summand_C = torch.tensor([1.0, 10 * rank], requires_grad=True)
+    total_C = sum_with_gradient(summand_C)
+    (total_C * torch.tensor([1.0, 2.0]) * (rank + 1)).sum().backward()
+    assert (total_C.tolist(), summand_C.grad.tolist()) == ([2, 10], [3, 6])
     result = {"gathered": gathered.detach(), "grad": x.grad, "rank": rank_and_world_size()}
     torch.save(result | together(rank), f"{folder}/{rank}.pt")
     dist.destroy_process_group()

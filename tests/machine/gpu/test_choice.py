@@ -343,3 +343,15 @@ def test_a_dry_run_counts_the_gpus_that_the_run_will_use(
     dry_run.count_gpus(ask_torch=False)
     assert dry_run.gpus.of_run == count
     assert dry_run.gpus.cores_per_gpu == (8 // count if count else 0)
+
+
+@pytest.mark.parametrize(("visible", "count"), [("0,1", 6), ("", 0)])
+def test_an_allocation_has_the_gpus_of_all_its_nodes(
+    monkeypatch: pytest.MonkeyPatch, visible: str, count: int
+) -> None:
+    from cocon.wiring.machine import Machine
+
+    monkeypatch.setenv("SLURM_JOB_ID", "7")
+    monkeypatch.setenv("SLURM_JOB_NUM_NODES", "3")
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
+    assert Machine(Mock(), Mock(), str).gpus.here == count

@@ -11,7 +11,6 @@ import pytest
 from cocon.machine.gpu import cards
 from cocon.machine.gpu.cards import visible_devices
 from cocon.machine.gpu.errors import CROWDED
-from cocon.machine.host import gpu_count
 from tests.machine.gpu import driver
 
 #: notes its devices and when it had them, then works for a while
@@ -130,13 +129,6 @@ def test_a_job_has_the_cards_that_slurm_names_to_rocm():
     assert visible_devices(job) == ["0", "1"]
     assert visible_devices(job | {"CUDA_VISIBLE_DEVICES": "1"}) == ["1"]
     assert visible_devices(job | {"ROCR_VISIBLE_DEVICES": "NoDevFiles"}) == []
-
-
-def test_an_allocation_has_the_gpus_of_all_its_nodes():
-    assert gpu_count({"CUDA_VISIBLE_DEVICES": "0,1"}) == 2
-    allocation = {"SLURM_JOB_ID": "7", "SLURM_JOB_NUM_NODES": "3"}
-    assert gpu_count({"CUDA_VISIBLE_DEVICES": "0,1", **allocation}) == 6
-    assert gpu_count(allocation) == 0
 
 
 def test_jobs_of_a_cluster_do_not_share_names(tmp_path):
