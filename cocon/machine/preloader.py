@@ -17,8 +17,6 @@ import inspect
 import logging
 import marshal
 import os
-import re
-import resource
 import runpy
 import select
 import shlex
@@ -41,12 +39,9 @@ from cocon.machine.gpu.cards import visible_devices
 from cocon.machine.host import available_cores
 from cocon.registry.commands import all_commands
 from cocon.registry.plugins import installed_plugins
-from cocon.text.messages import report
 
 log = logging.getLogger(__name__)
 
-#: finds the memory in the log of a job; the benchmark files of 0.13 and before have only the client's
-PEAK_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
 #: the file descriptor of standard input, which becomes readable when the workflow ends
 _STDIN = 0
 #: by the name of a client, the module that it runs
@@ -154,8 +149,6 @@ def _modules_of(command: str) -> list[str]:
 def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Sequence[str] = ()) -> NoReturn:
     """Answer requests on the socket whose descriptor is the last argument, until standard input ends.
 
-    A job that succeeds adds the line :data:`PEAK_MEMORY` to its log file.
-
     Args:
         prepare: imports what a command needs; it gets the module and its arguments, and may return further
             expected commands.
@@ -182,8 +175,6 @@ def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Se
                     listener.close()
                     _supervise(client, asker, files, Path(folder))
                     status[0] = _run(files, *request)
-                    if status[0] == 0 and os.path.isfile("/proc/self/fd/2"):
-                        _log_usage(" ".join(command[:2]))
                     sys.exit()  # waits for its threads, and ends in _leave
         for file in files:
             os.close(file)
@@ -307,14 +298,6 @@ def _restore_threads() -> None:
         threadpool_limits(limits)
         if torch := sys.modules.get("torch"):
             torch.set_num_threads(limits["openmp"])
-
-
-def _log_usage(command: str) -> None:
-    usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
-    seconds = sum(usage.ru_utime + usage.ru_stime for usage in usages)
-    # No sum: a child such as git has the size of this process until it has started.
-    memory = max(usage.ru_maxrss for usage in usages) // 1024
-    report(log, f"{command} used {seconds:.1f} CPU s and {memory} MiB")
 
 
 def _leave(status: Sequence[int]) -> None:

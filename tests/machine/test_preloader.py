@@ -25,6 +25,13 @@ SERVER = """from cocon.machine.preloader import serve
 serve(lambda command: [exec(code) for code in ("import colorsys", *command[2:])])
 """
 IS_FORKED = "print('colorsys' in sys.modules)"
+#: runs `cocon lease --help`, and prints how many jobs were forked for it
+COUNT_FORKS = """
+from cocon.machine.forked_usage import forked_for
+with forked_for(os.getpid()) as forked:
+    os.system("cocon lease --help")
+print(len(forked))
+"""
 WAITS = "print(os.getpid(), flush=True); time.sleep(60)"
 
 
@@ -100,13 +107,6 @@ def test_a_job_stops_continues_and_dies_with_its_client(job: Path) -> None:
     client.wait()
 
 
-def test_the_log_of_a_job_has_its_peak_memory(job: Path, tmp_path: Path) -> None:
-    with (tmp_path / "log").open("w") as log:
-        subprocess.run([job, "b'x' * 200 * 2**20"], stderr=log, check=True)
-    (found,) = preloader.PEAK_MEMORY.findall((tmp_path / "log").read_text())
-    assert 200 <= int(found) < 300
-
-
 def test_snakemakes_benchmark_has_the_figures_of_the_job(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -161,12 +161,13 @@ def test_a_job_has_its_own_number_of_blas_threads(
     assert output(job, code, "import numpy").split() == ["True", "500.0", str(min(threads, 64))]
 
 
-def test_no_command_ends_the_forking_by_its_imports(tmp_path: Path) -> None:
+def test_no_command_ends_the_forking_by_its_imports(monkeypatch: pytest.MonkeyPatch) -> None:
     """A library that starts a thread when it is imported would, and runs and tests would only be slow."""
+    monkeypatch.setenv("PATH", str(warm.folder()), prepend=os.pathsep)
     for command in all_commands():
-        with (tmp_path / "log").open("w") as log:
-            subprocess.run([warm.folder() / "cocon", command, "-h"], stdout=subprocess.DEVNULL, stderr=log)
-        assert preloader.PEAK_MEMORY.search((tmp_path / "log").read_text()), command
+        with forked_usage.forked_for(os.getpid()) as forked:
+            output("cocon", command, "-h")
+        assert forked, command
 
 
 def test_a_failed_import_in_the_server_is_left_to_the_job(job: Path) -> None:
@@ -177,13 +178,12 @@ def test_a_server_that_is_started_early_is_the_workflows(tmp_path: Path) -> None
     code = (
         "import os, shutil; from cocon.machine import host, preloader; "
         "preloader.preload_jobs(['index', 'no_such_command']); first = shutil.which('cocon'); "
-        "host.put_commands_on_path(); preloader.preload_jobs(); assert shutil.which('cocon') == first; "
-        "os.system('cocon index --help 2> log')"
+        "host.put_commands_on_path(); preloader.preload_jobs(); assert shutil.which('cocon') == first"
     )
     environment = {name: value for name, value in os.environ.items() if name != "SLURM_JOB_ID"}
     environment |= {"COCON_PRELOAD": "", "CUDA_VISIBLE_DEVICES": ""}
-    subprocess.run([sys.executable, "-c", code], cwd=tmp_path, env=environment, check=True)
-    assert preloader.PEAK_MEMORY.search((tmp_path / "log").read_text())
+    said = subprocess.check_output([sys.executable, "-c", code + COUNT_FORKS], cwd=tmp_path, env=environment)
+    assert said.split()[-1] == b"1"
 
 
 def test_expected_commands_are_imported_before_any_request(tmp_path: Path) -> None:
@@ -208,7 +208,7 @@ def test_once_the_server_has_a_thread_jobs_start_by_themselves(job: Path) -> Non
 def test_cocon_is_forked_unless_that_is_unsafe(tmp_path: Path, setting: dict[str, str]) -> None:
     code = (
         "import os; from cocon.machine import host, preloader; host.put_commands_on_path(); "
-        "preloader.preload_jobs(); os.system('cocon lease --help 2> log')"
+        f"preloader.preload_jobs(){COUNT_FORKS}"
     )
     usual = {"COCON_PRELOAD": "", "CUDA_VISIBLE_DEVICES": ""}
     environment = {name: value for name, value in os.environ.items() if name != "SLURM_JOB_ID"}
@@ -216,7 +216,7 @@ def test_cocon_is_forked_unless_that_is_unsafe(tmp_path: Path, setting: dict[str
         [sys.executable, "-c", code], cwd=tmp_path, env=environment | usual | setting, capture_output=True
     )
     assert b"usage: cocon lease" in done.stdout
-    assert bool(preloader.PEAK_MEMORY.search((tmp_path / "log").read_text())) == (not setting)
+    assert int(done.stdout.split()[-1]) == (0 if setting else 1)
 
 
 def test_a_lease_gives_the_server_only_the_extractions_of_our_python(tmp_path: Path) -> None:

@@ -145,7 +145,7 @@ rule compare:
     shell:
         "cocon ablation {params.options:q} --manifest {input.manifest:q} --output {output.json:q}"
         " --csv {output.table:q} --latex {output.latex:q} --markdown {output.markdown:q} > {log:q} 2>&1"
-        f" && {SHOW} {{log:q}} && {{params.record}}"
+        " && cat {log:q} && {params.record}"
 
 
 rule figure:

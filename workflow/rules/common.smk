@@ -63,8 +63,6 @@ DISK_MB = 1000
 CALLS_SRUN = ""
 # The options of `cocon lease` and `cocon launch` for a job that may share its GPU, or needs much of its memory.
 LEASE = "--gpus {resources.gpu} --jobs-per-gpu {resources.jobs_per_gpu} --gpu-mb {resources.gpu_mb}"
-# Prints a log for the user, without the line in which a job notes its time and memory for the report.
-SHOW = "awk '!/ used [0-9.]* CPU s and [0-9]* MiB$/'"
 
 
 def resources_of_training(stage):

@@ -164,7 +164,7 @@ rule check_backend:
         "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
         "cocon lease --gpus {resources.gpu} -- view-extractors check {wildcards.view} --manifest {params.table:q}"
         " --python {params.python} {params.options:q} > {log:q} 2>&1"
-        f" && {SHOW} {{log:q}}"
+        " && cat {log:q}"
 
 
 rule extract_in_one_pass:

@@ -106,7 +106,7 @@ rule reproduce_paper:
         "Writing the paper's table, with our results beside the published ones"
     shell:
         "cocon summary --paper {input.cells:q} --output {output.json:q} --csv {output.table:q} > {log:q} 2>&1"
-        f" && {SHOW} {{log:q}} && {{params.record}}"
+        " && cat {log:q} && {params.record}"
 
 
 rule page:

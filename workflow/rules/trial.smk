@@ -125,4 +125,4 @@ rule trial:
         "Estimating the time for {wildcards.dataset} from the speeds of the smoke test"
     shell:
         "cocon trial estimate {input.speeds:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
-        f" && {SHOW} {{log:q}}"
+        " && cat {log:q}"

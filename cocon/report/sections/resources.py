@@ -6,10 +6,11 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from cocon.machine.preloader import PEAK_MEMORY
 from cocon.registry.pretrainings import PRETRAININGS
 from cocon.registry.views import ENSEMBLES, SKELETON, VIEWS
 from cocon.report.inputs import Inputs, Missing, Values
+
+_LOGGED_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
@@ -42,9 +43,9 @@ def read_stages(results: Path) -> list[Values]:
 
 
 def _logged_memory(log: Path) -> float:
-    """Return the peak MiB in a job's log, or 0. Of a forked job, Snakemake measures only the client."""
+    """Return the peak MiB in a job's log, or 0. Old benchmark files have only that of its client."""
     with suppress(OSError):
-        peaks = PEAK_MEMORY.findall(log.read_text(encoding="utf-8", errors="replace"))
+        peaks = _LOGGED_MEMORY.findall(log.read_text(encoding="utf-8", errors="replace"))
         return max(map(float, peaks), default=0.0)
     return 0.0
 
