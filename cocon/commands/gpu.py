@@ -33,7 +33,7 @@ def run(args: argparse.Namespace) -> None:
     say(f"{platform.platform()}, NVIDIA driver {next((card.driver for card in listed_cards()), 'not found')}")
     say(f"CUDA_VISIBLE_DEVICES: {os.environ.get('CUDA_VISIBLE_DEVICES', 'not set') or 'empty'}")
     gpus = find_gpus()
-    gpus.require()
+    gpus.require("CoCon uses the CPU by itself; if you expect a GPU, see `nvidia-smi` and the lines above")
     if gpus.problem:
         say(gpus.warning)
     os.environ.update(device_order())  # as in the survey

@@ -59,13 +59,13 @@ class Survey:
         instead = "the other GPUs are used" if self.cards else "the CPU is used"
         return f"{self.problem}; {instead} instead. To use it: {self.cure}" if self.problem else ""
 
-    def require(self) -> None:
+    def require(self, hint_without_gpu: str = check.USE_CPU) -> None:
         """Raise a ConfigError, with the reason, unless a GPU works."""
         if not self.cards and self.problem:
             raise ConfigError(self.problem, f"{self.cure}; or {check.USE_CPU}")
         if not self.cards:
             apple = ", and Apple's (mps) is not used, since it lacks float64" if system.HAS_APPLE_GPU else ""
-            raise ConfigError(f"there is no CUDA device{apple}", check.USE_CPU)
+            raise ConfigError(f"there is no CUDA device{apple}", hint_without_gpu)
 
     def hide_unusable(self) -> None:
         """Show the processes that this one starts only the working cards, which they number from 0."""

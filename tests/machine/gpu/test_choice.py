@@ -320,6 +320,14 @@ def test_the_command_prints_every_verdict(
     assert said.err.startswith("cocon gpu: 3 checks failed")
 
 
+def test_without_a_gpu_the_command_advises_no_setting(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["gpu"]) == 2
+    said = capsys.readouterr().err
+    assert "there is no CUDA device" in said
+    assert "CoCon uses the CPU by itself" in said
+    assert "set device" not in said
+
+
 @pytest.mark.parametrize(
     ("is_wsl", "visible", "limits", "count"),
     [(True, "", {}, 2), (False, "", {}, 0), (False, "0,1,2", {}, 2), (False, "0,1", {"gpu": 1}, 1)],
