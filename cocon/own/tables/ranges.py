@@ -9,7 +9,8 @@ from dataclasses import replace
 from functools import cache
 
 from cocon.datasets.manifest import Video
-from cocon.own.tables.time_columns import FRAMES, RangeColumns, in_seconds, times_of_frames, value_of
+from cocon.own.tables.frame_numbers import FrameNumbers
+from cocon.own.tables.time_columns import FRAMES, RangeColumns, value_of
 
 log = logging.getLogger(__name__)
 
@@ -32,7 +33,7 @@ def with_ranges(
     from cocon.video import Span
 
     unclear = columns.unclear(rows)
-    frame_times = cache(times_of_frames)
+    frames_of = cache(FrameNumbers)
     ranged = []
     without_start = []
     for video, row in zip(videos, rows, strict=True):
@@ -56,7 +57,7 @@ def with_ranges(
         form = "f{:.0f}" if FRAMES in columns.units else "{:.3f}"
         name = f"{video.id}@{form.format(start)}-{form.format(end) if end_cell else 'end'}"
         if FRAMES in columns.units:
-            start, end = in_seconds(start, end, frame_times(video.path), video.path, video.origin)
+            start, end = frames_of(video.path).in_seconds(start, end, video.origin)
         ranged.append(replace(video, id=name, span=Span(start, end)))
     if without_start:
         log.warning("%s: '%s' is empty, so the range begins with the file", without_start[0], columns.start)

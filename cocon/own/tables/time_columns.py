@@ -1,23 +1,18 @@
-"""The columns of a table that hold times or frames, and the values of their cells."""
+"""Finds the columns of a table that hold times or frames, and reads their cells.
 
-from __future__ import annotations
+The name of a column tells its *side*, which is start, end or duration, and the unit of its bare numbers:
+"Begin Time (ms)" is a start in milliseconds. A *clock*, such as "Time" or "frame", has a unit and no side.
+"""
 
-import contextlib
-import math
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
-from typing import TYPE_CHECKING
 
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
 from cocon.own.tables.columns import named, to_type
 from cocon.text.tables import Table, check_text
 from cocon.text.times import parse_time
-
-if TYPE_CHECKING:
-    import numpy as np
 
 SECONDS = "seconds"
 MILLISECONDS = "milliseconds"
@@ -29,28 +24,52 @@ UNITS = {"s": SECONDS, "ms": MILLISECONDS, "min": MINUTES, "frames": FRAMES}
 _START = "start"
 _END = "end"
 _DURATION = "duration"
-#: A pattern may hold this twice, so its groups get a number through ``format``.
-_UNIT = (
-    "s|secs?|seconds?|(?P<milliseconds{0}>ms|msec|millis|milliseconds)|(?P<minutes{0}>mins?|minutes)|"
-    "(?P<frames{0}>f|frames?)"
+_SIDES = (_START, _END, _DURATION)
+
+
+def _unit_word(place: str) -> str:
+    """Return the pattern of a unit. Its groups are named by unit and place, since a name may have two."""
+    return f"""
+        s|secs?|seconds?
+        | (?P<milliseconds_{place}> ms|msec|millis|milliseconds)
+        | (?P<minutes_{place}> mins?|minutes)
+        | (?P<frames_{place}> f|frames?)
+    """
+
+
+#: Words that may stand around a side, and say nothing of it or of the unit.
+_FILLER = """
+    time|timestamp|stamp|t|ts|at|point|clip|segment|seg|event|action|video
+    | number|num|no|nr|index|idx|id|in|hhmmss|hmmss|mmss|hhmmssms|ssmsec
+"""
+#: Matches the letters of a name with a side, such as ``begintimems``.
+_NAME_OF_SIDE = re.compile(
+    f"""
+    (?: {_FILLER} | {_unit_word("before")} )*?
+    (?: (?P<start> start|starting|begin|beginning|onset|from|first(?=frame)|in(?=point|$))
+      | (?P<end> end|ending|stop|finish|offset|to|until|last(?=frame)|out)
+      | (?P<duration> duration|dur|length) )
+    (?: {_FILLER} | {_unit_word("after")} )*?
+    """,
+    re.VERBOSE,
 )
-#: Names of columns are compared by their letters: "Begin Time (s)" is begin + time + s.
-_BESIDE = (
-    "(?:time|timestamp|stamp|t|ts|at|point|clip|segment|seg|event|action|video|number|num|no|nr|index|idx|id|"
-    f"in|hhmmss|hmmss|mmss|hhmmssms|ssmsec|{_UNIT})*?"
+#: Matches the letters of a clock's name, such as ``elapsedtimeinms`` or ``framenumber``.
+_NAME_OF_CLOCK = re.compile(
+    f"""
+    (?: video|elapsed|relative|recording|trial|event )?
+    (?: time|timestamp|t|secs?|seconds?
+      | (?P<milliseconds> ms|msec|milliseconds)
+      | (?P<minutes> minutes?)
+      | (?P<frames> frames?) (?: number|num|index|idx|id|no|nr )? )
+    (?: in )?
+    (?: hh?mmss|mmss | {_unit_word("after")} )?
+    """,
+    re.VERBOSE,
 )
-_COLUMN = re.compile(
-    _BESIDE.format(1)
-    + "(?:(?P<start>start|starting|begin|beginning|onset|from|first(?=frame)|in(?=point|$))|"
-    "(?P<end>end|ending|stop|finish|offset|to|until|last(?=frame)|out)|(?P<duration>duration|dur|length))"
-    + _BESIDE.format(2)
-)
-_CLOCK = re.compile(
-    "(?:video|elapsed|relative|recording|trial|event)?"
-    "(?:time(?:stamp)?|t|sec(?:ond)?s?|(?P<milliseconds1>ms|msec|milliseconds)|(?P<minutes1>minutes?)|"
-    f"(?P<frames1>frames?)(?:number|num|index|idx|id|no|nr)?)(?:in)?(?:hh?mmss|mmss|{_UNIT.format(2)})?"
-)
-_LAST_WORD = re.compile(rf"(?:.*[^a-z])?(?:{_UNIT.format(1)})[^a-z]*")
+#: Matches any text whose last word is a unit, such as ``latency [ms]``.
+_ENDS_IN_UNIT = re.compile(f"(?: .*[^a-z] )? (?: {_unit_word('last')} ) [^a-z]*", re.VERBOSE)
+#: A name of so many characters is a sentence, on which the patterns could take long.
+_TOO_LONG = 40
 #: Matches a number whose comma may be a decimal comma, or stand between thousands.
 _UNCLEAR = re.compile(r"[1-9]\d{0,2},\d{3}")
 
@@ -82,10 +101,11 @@ class RangeColumns:
 
     def unclear(self, rows: Iterable[Mapping[str, str]]) -> set[str]:
         """Return the cells whose comma may stand between thousands."""
-        written = {row[name] for row in rows for name in (self.start, self.end) if name} - {"", "0"}
-        commas = {cell for cell in written if "," in cell}
+        cells = {row[name] for row in rows for name in (self.start, self.end) if name} - {"", "0"}
+        with_comma = {cell for cell in cells if "," in cell}
         # Beside 12,5 or among its like, 1,234 has a decimal comma; beside 987 it may have none.
-        return commas if commas != written and all(map(_UNCLEAR.fullmatch, commas)) else set()
+        is_decimal = with_comma == cells or not all(map(_UNCLEAR.fullmatch, with_comma))
+        return set() if is_decimal else with_comma
 
     def not_after(self, first: str, second: str, where: str) -> DatasetError:
         """Return the error for a row that ends before it starts.
@@ -112,26 +132,35 @@ def range_columns(table: Table, columns: Columns | None = None) -> RangeColumns 
         DatasetError: several columns may be meant.
     """
     sides = by_side(table.free_columns, columns or Columns())
+    second_side = _END if sides[_END] else _DURATION
     starts = sides[_START]
-    ends = sides[_END] or sides[_DURATION]
-    pairs = [
-        (start, end) for start in starts for end in ends if (starts[start] == FRAMES) == (ends[end] == FRAMES)
-    ]
-    pairs = [(start, end) for start, end in pairs if starts[start] != FRAMES] or pairs
-    pairs = [(start, end) for start, end in pairs if (start.lower(), end.lower()) == (_START, _END)] or pairs
-    if len(pairs) > 1 or (starts and ends and not pairs):
-        side = _END if sides[_END] else _DURATION
-        options = [f"{to_type(_START, start)} {to_type(side, end)}" for start, end in pairs]
-        options.append(f"{to_type('unit', 'frames')}, if both count frames")
-        raise DatasetError(
-            f"{table.place} has the columns {', '.join(map(repr, [*starts, *ends]))}, which are not one pair",
-            "keep 'start' and 'end', or 'start_frame' and 'end_frame', and rename or delete the others; or "
-            f"add {options[0]}",
-        )
-    if not pairs:
+    ends = sides[second_side]
+    if not starts or not ends:
         return None
-    start, end = pairs[0]
-    return RangeColumns(start, end, is_duration=not sides[_END], units=(starts[start], ends[end]))
+    pairs = _best_pairs(starts, ends)
+    if len(pairs) == 1:
+        start, end = pairs[0]
+        return RangeColumns(start, end, second_side == _DURATION, units=(starts[start], ends[end]))
+    if pairs:
+        start, end = pairs[0]
+        options = f"{to_type(_START, start)} {to_type(second_side, end)}"
+    else:
+        options = f"{to_type('unit', 'frames')}, if both count frames"
+    raise DatasetError(
+        f"{table.place} has the columns {', '.join(map(repr, [*starts, *ends]))}, which are not one pair",
+        "keep 'start' and 'end', or 'start_frame' and 'end_frame', and rename or delete the others; or "
+        f"add {options}",
+    )
+
+
+def _best_pairs(starts: Mapping[str, str], ends: Mapping[str, str]) -> list[tuple[str, str]]:
+    """Return the pairs of times, or else those of frames. Among them, a plain "start" and "end" win."""
+    pairs = [(start, end) for start in starts for end in ends]
+    of_times = [(start, end) for start, end in pairs if FRAMES not in (starts[start], ends[end])]
+    of_frames = [(start, end) for start, end in pairs if starts[start] == ends[end] == FRAMES]
+    fitting = of_times or of_frames
+    plain = [(start, end) for start, end in fitting if (start.lower(), end.lower()) == (_START, _END)]
+    return plain or fitting
 
 
 def has_pair(available: Sequence[str], columns: Columns) -> bool:
@@ -141,61 +170,77 @@ def has_pair(available: Sequence[str], columns: Columns) -> bool:
 
 
 def lone_column(table: Table, columns: Columns) -> RangeColumns | None:
-    """Return the column of times in a table without a pair, with an end or a duration if there is one."""
+    """Return the start or else the clock of a table without a pair, with an end or a duration that fits."""
     sides = by_side(table.columns, columns)
-    clocks = {column: unit for column in table.columns if (unit := clock_unit(column))}
-    starts = sides[_START] or {column: UNITS.get(columns.unit, unit) for column, unit in clocks.items()}
+    clocks = {name: UNITS.get(columns.unit, unit) for name in table.columns if (unit := clock_unit(name))}
+    starts = sides[_START] or clocks
     if not starts:
         return None
-    start = min(starts, key=lambda column: starts[column] == FRAMES)  # Times are preferred to frames.
-    for end, unit in (sides[_END] or sides[_DURATION]).items():
-        if (unit == FRAMES) == (starts[start] == FRAMES):
-            return RangeColumns(start, end, is_duration=not sides[_END], units=(starts[start], unit))
-    return RangeColumns(start, "", is_duration=False, units=(starts[start], starts[start]))
+    in_time = [name for name in starts if starts[name] != FRAMES]
+    start = next(iter(in_time or starts))
+    unit = starts[start]
+    for end, unit_of_end in (sides[_END] or sides[_DURATION]).items():
+        if (unit_of_end == FRAMES) == (unit == FRAMES):
+            return RangeColumns(start, end, is_duration=not sides[_END], units=(unit, unit_of_end))
+    return RangeColumns(start, "", is_duration=False, units=(unit, unit))
 
 
 def by_side(available: Sequence[str], columns: Columns) -> dict[str, dict[str, str]]:
-    """Return, for "start", "end" and "duration", the columns that may hold it, each with its unit."""
-    sides: dict[str, dict[str, str]] = {_START: {}, _END: {}, _DURATION: {}}
-    chosen = {side: name for side in sides for name in named(available, [getattr(columns, side)]).values()}
-    for column in available:
-        if column not in chosen.values() and (match := _COLUMN.fullmatch(_letters(column))):
-            side = next(side for side in sides if match[side])
-            sides[side][column] = _unit(match)
-    # Beside a duration and without a start, an offset is the start and not the end.
-    if not sides[_START] and _START not in chosen and sides[_DURATION]:
-        sides[_START] = {column: unit for column, unit in sides[_END].items() if "offset" in column.lower()}
-        if sides[_START]:
-            sides[_END] = {}
+    """Return, for "start", "end" and "duration", the columns that may hold it, each with its unit.
+
+    A column or a unit that the user has named in ``columns`` wins over what the names suggest.
+    """
+    chosen = {side: name for side in _SIDES for name in named(available, [getattr(columns, side)]).values()}
+    sides = _suggested_by_names(name for name in available if name not in chosen.values())
+    offsets = {name: unit for name, unit in sides[_END].items() if "offset" in name.lower()}
+    has_start = _START in chosen or sides[_START]
+    if offsets and sides[_DURATION] and not has_start:  # then an offset is the start, and not the end
+        sides[_START] = offsets
+        sides[_END] = {}
     if _DURATION in chosen:
         sides[_END] = {}
-    for side, column in chosen.items():
-        sides[side] = {column: unit_of(column)}
-    if columns.unit in UNITS:
-        return {side: dict.fromkeys(names, UNITS[columns.unit]) for side, names in sides.items()}
+    for side, name in chosen.items():
+        sides[side] = {name: unit_of(name)}
+    if unit := UNITS.get(columns.unit):
+        return {side: dict.fromkeys(names, unit) for side, names in sides.items()}
+    return sides
+
+
+def _suggested_by_names(names: Iterable[str]) -> dict[str, dict[str, str]]:
+    sides: dict[str, dict[str, str]] = {side: {} for side in _SIDES}
+    for name in names:
+        if match := _NAME_OF_SIDE.fullmatch(_letters(name)):
+            side = next(side for side in _SIDES if match[side])
+            sides[side][name] = _unit_in(match)
     return sides
 
 
 def clock_unit(column: str) -> str:
     """Return the unit of a column such as ``Time (ms)`` or ``frame``, or "" if it has another name."""
-    match = _CLOCK.fullmatch(_letters(column)) if not re.search(r"\d", column) else None
-    return _unit(match) if match else ""
+    if re.search(r"\d", column):  # as t1 or frame2
+        return ""
+    match = _NAME_OF_CLOCK.fullmatch(_letters(column))
+    return _unit_in(match) if match else ""
 
 
 def unit_of(text: str) -> str:
     """Return the unit that a column's name or a cell of units states, and seconds if it states none."""
-    letters = _letters(text)
-    match = _COLUMN.fullmatch(letters) or _CLOCK.fullmatch(letters) or _LAST_WORD.fullmatch(text.lower())
-    return _unit(match) if match else SECONDS
+    match = (
+        _NAME_OF_SIDE.fullmatch(_letters(text))
+        or _NAME_OF_CLOCK.fullmatch(_letters(text))
+        or _ENDS_IN_UNIT.fullmatch(text.lower())
+    )
+    return _unit_in(match) if match else SECONDS
 
 
-def _letters(column: str) -> str:
-    return re.sub("[^a-z]", "", column.lower()) if len(column) < 40 else ""
+def _letters(name: str) -> str:
+    return re.sub("[^a-z]", "", name.lower()) if len(name) < _TOO_LONG else ""
 
 
-def _unit(match: re.Match[str]) -> str:
-    parts = (name.rstrip("12") for name, text in match.groupdict().items() if text)
-    return next((part for part in parts if part in UNITS.values()), SECONDS)
+def _unit_in(match: re.Match[str]) -> str:
+    """Return the unit after which the first matched group is named, see :func:`_unit_word`, or seconds."""
+    matched = [group.partition("_")[0] for group, text in match.groupdict().items() if text]
+    return next((name for name in matched if name in UNITS.values()), SECONDS)
 
 
 def is_time(cell: str) -> bool:
@@ -242,41 +287,3 @@ def value_of(cell: str, column: str, unit: str, where: str, unclear: set[str]) -
             "write seconds from its beginning (62.5) or h:mm:ss (0:01:02.5); if the column means something "
             "else, rename it",
         ) from None
-
-
-def times_of_frames(video: Path) -> np.ndarray | None:
-    """Return the seconds at which each frame begins and the last one ends; None for an unreadable file."""
-    from cocon.signals.recordings import frame_times
-    from cocon.video import VideoError  # PyAV takes time to load
-
-    with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
-        return frame_times(video)
-    return None
-
-
-def in_seconds(
-    start: float, end: float, times: np.ndarray | None, video: Path, where: str
-) -> tuple[float, float]:
-    """Convert a range of frames to seconds.
-
-    Args:
-        start: the first frame.
-        end: the frame after the last one, or ``math.inf`` for the end of the video.
-        times: the result of :func:`times_of_frames`. For None, the usual frame rate is assumed.
-        video: the video, for errors.
-        where: the file and line of the range, for errors.
-
-    Raises:
-        DatasetError: the video has no such frame.
-    """
-    from cocon.video.decoder import USUAL_FPS
-
-    if times is None:
-        return start / USUAL_FPS, end / USUAL_FPS
-    if start >= len(times) - 1 or len(times) <= end < math.inf:
-        raise DatasetError(
-            f"{where}: frame {start if end == math.inf else end:.0f} is beyond the end of "
-            f"{video}, which has {len(times) - 1:,} frames",
-            "correct the line",
-        )
-    return float(times[int(start)]), end if end == math.inf else float(times[int(end)])

@@ -4,13 +4,13 @@ import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache
 from itertools import pairwise
 from operator import attrgetter
 
 from cocon.errors import ConfigError, DatasetError
 from cocon.own.tables.columns import ACCEPTED_AT, CARRIED, Row, is_edited, known_names, named, to_type
-from cocon.own.tables.time_columns import FRAMES, in_seconds, is_time, times_of_frames, value_of
+from cocon.own.tables.frame_numbers import FrameNumbers
+from cocon.own.tables.time_columns import FRAMES, is_time, value_of
 from cocon.own.tables.typed_ranges import parse_range
 from cocon.text.tables import Sheet, Table
 from cocon.timelines.annotations.annotation import (
@@ -160,13 +160,13 @@ def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Contex
     path = context.names.folder / recording
     if not times.end:
         _check_moments(rows, layout)
-    frame_times = cache(times_of_frames)
+    frames = FrameNumbers(path)
     events = []
     for where, row in rows:
         labels = [as_meant(row[column]) for column in layout.labels if row[column]] or [""]
         start, end = _span(row, where, layout, is_event=any(labels) or not times.end)
         if FRAMES in times.units and (start, end) != (0, math.inf):
-            start, end = in_seconds(start, end, frame_times(path), path, where)
+            start, end = frames.in_seconds(start, end, where)
         ids = (cell for column, cell in row.items() if column.lower() == "id" and cell in context.names.ids)
         subject = row[layout.subject] if layout.subject else next(ids, "")
         arena = layout.arena and row[layout.arena]

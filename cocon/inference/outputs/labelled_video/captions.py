@@ -9,11 +9,11 @@ import numpy as np
 
 from cocon.inference.outputs.result import Result
 from cocon.inference.persons.person import Person
-from cocon.own.tables.time_columns import in_seconds
+from cocon.own.tables.frame_numbers import FrameNumbers
 from cocon.text.words import clauses_of
 from cocon.timelines.annotations.subtitles import POINT_SHOWN
 from cocon.timelines.prediction.scores import NONE
-from cocon.video import Footage, Region, Span, frame_times
+from cocon.video import Footage, Region, Span
 
 #: The end of the id of a range, in seconds or with "f" in frames.
 _RANGE = re.compile(r"@(f?)(\d+(?:\.\d+)?)-(?:f?(\d+(?:\.\d+)?)|end)$")
@@ -97,5 +97,5 @@ def _range_of(result: Result) -> Span:
     is_in_frames, start, end = match.groups()
     span = Span(float(start), float(end or math.inf))
     if is_in_frames and result.usable:
-        return Span(*in_seconds(*span, frame_times(result.path), result.path, result.video))
+        return Span(*FrameNumbers(result.path).in_seconds(*span, result.video))
     return span
