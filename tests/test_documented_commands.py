@@ -274,7 +274,7 @@ def plan(project: Project, target: str) -> None:
         assert ablations.compare(project, dataset, name).inputs
     assert form_jobs.eval_target(project, dataset)
     assert tables.summary(project, dataset).inputs
-    for view in config.views_of(dataset):
+    for view in config.views_of(dataset).of_video:
         assert extraction.extract(project, dataset, "00000", view).options
     pretraining = config.recipe_of(dataset).evaluation.chosen
     assert encoders.pretrain_stage2(project, config.trained_on(dataset), "", pretraining).options

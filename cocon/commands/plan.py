@@ -49,7 +49,7 @@ def run(args: argparse.Namespace) -> None:
     config = configuration(args)
     section = config.datasets[args.dataset]
     choose_backends(config, has_gpu=args.gpus > 0 and config.device != "cpu")
-    config = config.model_copy(update={"views": config.views_of(args.dataset)})
+    config = config.model_copy(update={"views": config.views_of(args.dataset).of_video})
     roles, videos = roles_of(args.dataset, section)
     measured = measure_extraction(config, args.dataset, videos)
     if section.observed and videos:
@@ -59,7 +59,7 @@ def run(args: argparse.Namespace) -> None:
     with world("cpu" if on_cpu else "auto", threads) as process:
         recipe = config.recipe_of(args.dataset)
         is_timed = on_cpu or process.device.type == "cuda"
-        views = config.encoded_views_of(args.dataset, in_training=True)
+        views = config.views_of(args.dataset).encoded_in_training
         measure_steps(measured, recipe, views, process.device, is_timed=is_timed)
     add_stored_speeds(measured, config, args.dataset, args.gpus)
     plan = plan_class(section)(config, args.dataset, roles, args.gpus, measured, args.gpu_tflops)

@@ -81,7 +81,7 @@ def apply_stored_backends(config: Config, *, lenient: bool = False) -> None:
 def store_backends(config: Config, dataset: str) -> None:
     """Store the choice for a data set that is about to extract its first masks or poses."""
     folder = config.results / dataset
-    views = [*config.views_of(dataset), *config.added_views_of(dataset)]
+    views = [*config.views_of(dataset).of_video, *config.views_of(dataset).extracted_for_others]
     if _has_begun(folder) or GPU_BACKENDS.keys().isdisjoint(views):
         return
     backends = dict(config.chosen_backends.get(dataset, {}))

@@ -20,7 +20,7 @@ from cocon.config import flat, merged, nested
 from cocon.config.keys_read import RUNNING, Document, defaults_of
 from cocon.config.problems import validated
 from cocon.config.schema import Config, Dataset, Recipe, Section
-from cocon.config.schema.config import with_changes
+from cocon.config.schema.recipe import with_changes
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.errors import CoConError
 from cocon.files import write_text
@@ -183,7 +183,7 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     today = defaults_of(config.recipe_of(dataset, kept_defaults=False))
     # A switch that is off may be left out of a document.
     values = {key: (kept.get(key, False), today.get(key, False)) for key in today | kept}
-    if not config.datasets[dataset].own or not config.views_of(dataset):
+    if not config.datasets[dataset].own or not config.views_of(dataset).of_video:
         del values["extraction.cut_borders"]
     used = {*today["evaluation.protocols"], *(["finetune"] if dataset in config.paper else [])}
     unused = tuple(f"evaluation.{protocol}." for protocol in protocols_on(FRAMES) if protocol not in used)

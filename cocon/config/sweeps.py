@@ -155,7 +155,7 @@ def _check(config: Config, ablation: str, changes: Changes) -> None:
     sections = dict(config.datasets)
     if SWEPT_VIEWS in changes:  # a view that the data set lacks must fit its shards and crops too
         for dataset in {evaluated, config.trained_on(evaluated)}:
-            views = (*config.views_of(dataset), *changes[SWEPT_VIEWS])
+            views = (*config.views_of(dataset).of_video, *changes[SWEPT_VIEWS])
             sections[dataset] = sections[dataset].model_copy(update={"views": views})
     changed = config.model_copy(update={"recipes": recipes, "datasets": sections})
     faults = changed.faults_stopping([f"ablations.{ablation}", *(f"datasets.{name}" for name in datasets)])
@@ -168,7 +168,7 @@ def _faults_of_views_and_labels(config: Config, ablation: Ablation, changes: Cha
     """Yield the reasons why a data set cannot be evaluated with other views, or with fewer labels."""
     dataset = ablation.dataset
     views = changes.get(SWEPT_VIEWS)
-    if views and not config.views_of(dataset):
+    if views and not config.views_of(dataset).of_video:
         yield f"only views of videos can be swept, and {dataset} has only tracks or sensors"
     elif views and not any(map(config.datasets[dataset].model_may_use, views)):
         yield f"none of these views is among the model_views of {dataset}"

@@ -30,9 +30,7 @@ def unread_files(
     """
     recipes = {config.datasets[dataset].recipe for dataset in datasets}
     views = {
-        view_named(view).like
-        for dataset in datasets
-        for view in config.encoded_views_of(dataset, in_training=True)
+        view_named(view).like for dataset in datasets for view in config.views_of(dataset).encoded_in_training
     }
     for source, document in given.items():
         set_recipes = document.get("recipes") or {}
@@ -86,7 +84,7 @@ def unread_loss_keys(config: Config, pretrainings: Mapping[str, Collection[str]]
     for dataset, names in pretrainings.items():
         recipe = config.datasets[dataset].recipe
         values = config.recipes[recipe].pretraining.loss.model_dump()
-        together = len(config.encoded_views_of(dataset, in_training=True)) > 1
+        together = len(config.views_of(dataset).encoded_in_training) > 1
         for name in set(names).intersection([*PRESETS, STAGE1]):
             trained[recipe].add(name)
             if name != STAGE1:

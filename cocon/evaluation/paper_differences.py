@@ -98,8 +98,8 @@ def _data_differences(config: Config, dataset: str, by_kinetics: bool) -> Iterat
     }
     yield from _compare(ours, paper)
     paper_views = ["flow", "rgb"] if by_kinetics else _VIEWS
-    pretrained_views = config.encoded_views_of(config.trained_on(dataset), in_training=True)
-    evaluated_views = config.encoded_views_of(dataset) + config.frozen_views_of(dataset)
+    pretrained_views = config.views_of(config.trained_on(dataset)).encoded_in_training
+    evaluated_views = config.views_of(dataset).encoded + config.views_of(dataset).frozen
     yield from _compare({"views": sorted(pretrained_views)}, {"views": paper_views})
     if evaluated.model_views != ("rgb",):  # the paper reports rgb alone too
         yield from _compare({"views": sorted(evaluated_views)}, {"views": paper_views})
@@ -120,7 +120,7 @@ def _size_differences(config: Config, dataset: str, count: int | None) -> Iterat
 
 def _pretraining_differences(config: Config, dataset: str, paper: Recipe) -> Iterator[str]:
     yield from _extraction_differences(config, dataset, paper)
-    views = config.views_of(dataset)
+    views = config.views_of(dataset).of_video
     for stage in ("stage1", "stage2"):
         processes = getattr(config.jobs, f"pretrain_{stage}").processes
         ours = _stage_settings(config.recipe_of(dataset), stage, views, processes)
@@ -140,7 +140,7 @@ def _stage_settings(recipe: Recipe, stage: str, views: list[str], processes: int
 
 def _finetuning_differences(config: Config, dataset: str, paper: Recipe) -> Iterator[str]:
     yield from _extraction_differences(config, dataset, paper)
-    views = config.views_of(dataset)
+    views = config.views_of(dataset).of_video
     ours = _finetuning_settings(config.recipe_of(dataset), views)
     yield from _compare(ours, _without_own_views(_finetuning_settings(paper, views), views))
 
@@ -156,7 +156,7 @@ def _finetuning_settings(recipe: Recipe, views: list[str]) -> Settings:
 
 
 def _extraction_differences(config: Config, dataset: str, paper: Recipe) -> Iterator[str]:
-    views = [view for view in config.views_of(dataset) if view in _VIEWS]
+    views = [view for view in config.views_of(dataset).of_video if view in _VIEWS]
     ours = config.extraction_of(config.owner_of_shards(dataset)).in_use(views)
     theirs = paper.extraction.model_dump(mode="json", by_alias=True)
     if ours.get("flow", {}).get("backend") == "tvl1_opencv" and theirs["flow"]["backend"] == "tvl1":

@@ -116,7 +116,9 @@ def _of_release(release: str, config: Config, dataset: str) -> Document:
             step = {section.recipe: {"evaluation": {"time_step": STEP}}}
             recipes = merged(step, recipes)
         if config.recipe_of(dataset).clip.follows == "pose" and number(release) <= (0, 8, 0):
-            dataset_keys["extra_views"] = [WHOLE[view] for view in config.views_of(dataset) if view in WHOLE]
+            dataset_keys["extra_views"] = [
+                WHOLE[view] for view in config.views_of(dataset).of_video if view in WHOLE
+            ]
     recipe_keys = former_defaults.schema_of(release)
     if section and not _keeps_pose_network(config, dataset):
         recipe_keys.pop(former_defaults.POSE_NETWORK, None)

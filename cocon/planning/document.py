@@ -86,7 +86,7 @@ def _assumed(plan: Plan) -> Iterator[str]:
     yield "fine-tuning a clip costs what pretraining it alone costs"
     yield "linear probe and retrieval have typical speeds, and the probe needs all of its max_iterations"
     yield "a stage begins when the one before is done; ensembles, audit, report and model take no time"
-    if frozen := plan.config.frozen_views_of(plan.dataset):
+    if frozen := plan.config.views_of(plan.dataset).frozen:
         yield f"the features of {', '.join(frozen)} are read from the shards, and take no time"
     if plan.encoders_from:
         yield f"the encoders are those of {plan.encoders_from}, which has a plan of its own"

@@ -61,7 +61,7 @@ def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> Me
         else:
             backend = backend_of(recipe, views[0])
             assumed.append(f"NOT MEASURED: {backend} has no environment yet; typical speed")
-    for view, model in config.published_views_of(name).items():
+    for view, model in config.views_of(name).published.items():
         if is_cached(model):
             settings = settings_of_extraction(config, name, view)
             measurements.append((sys.executable, [view, "--settings", view, settings]))

@@ -107,7 +107,7 @@ def _need(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) -
         return None
     recipe = project.config.recipe_of(dataset)
     trainings: dict[str, dict[str, Footprint]] = defaultdict(dict)
-    for view in project.config.views_of(dataset):
+    for view in project.config.views_of(dataset).of_video:
         for job in jobs:
             if job.wildcards.get("view", view) == view:
                 section = job.wildcards.get("protocol") or rule_named(job.rule).trains

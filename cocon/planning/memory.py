@@ -74,7 +74,7 @@ def of_extraction(recipe: Recipe, views: Iterable[str], *, on_gpu: bool) -> floa
 def of_networks(config: Config, dataset: str) -> float:
     """Return the memory of a job that holds the encoders of all views of a data set."""
     recipe = with_evaluated_network(config, dataset)
-    views = config.encoded_views_of(dataset, in_training=True)
+    views = config.views_of(dataset).encoded_in_training
     return _PROCESS_MB + sum(_weights(recipe, view) for view in views)
 
 

@@ -81,7 +81,7 @@ class Needs:
     def pretraining_mb(self, dataset: str, stage: str, view: str = "") -> int:
         """Return the memory of a stage of pretraining on each of its nodes; by default for all views."""
         job = getattr(self._config.jobs, f"pretrain_{stage}")
-        views = [view] if view else self._config.encoded_views_of(dataset, in_training=True)
+        views = [view] if view else self._config.views_of(dataset).encoded_in_training
         loaders = self._gpus.loaders(self.sharing.of_pretraining(dataset, stage, view).threads, job.gpus)
         estimate = memory.of_pretraining(self._config, dataset, stage, views, self._videos(dataset), loaders)
         return self._unless_set(job, self._gpus.of_job(job.gpus), estimate)
@@ -96,7 +96,9 @@ class Needs:
 
     def tried_finetuning_mb(self, dataset: str, training: str) -> int:
         """Return the memory of the smoke test of a protocol, which takes the views one by one."""
-        return max(self.finetuning_mb(dataset, training, view) for view in self._config.views_of(dataset))
+        return max(
+            self.finetuning_mb(dataset, training, view) for view in self._config.views_of(dataset).of_video
+        )
 
     def teaching_mb(self, dataset: str) -> int:
         """Return the memory for teaching the student, whose sample of frames has a fixed size."""
@@ -166,12 +168,12 @@ class Needs:
 
     def _with_probe(self, dataset: str, view: str) -> float:
         """Return the memory of a view's logistic regression; by default, of the widest view's."""
-        views = [view] if view else self._config.classified_views_of(dataset, in_training=True)
+        views = [view] if view else self._config.views_of(dataset).classified_in_training
         width = max((self._width(dataset, name) for name in views), default=0)
         return memory.of_probe(self._videos(dataset), width, self._classes(dataset))
 
     def _width(self, dataset: str, view: str) -> int:
-        views = [view] if view else self._config.classified_views_of(dataset, in_training=True)
+        views = [view] if view else self._config.views_of(dataset).classified_in_training
         return memory.width_of(self._config, dataset, views)
 
     def _videos(self, dataset: str) -> int:

@@ -156,7 +156,9 @@ class Notice:
     def _views(self) -> list[tuple[Recipe, str]]:
         config = self.config
         return [
-            (config.recipe_of(name), view) for name in self._new_datasets for view in config.views_of(name)
+            (config.recipe_of(name), view)
+            for name in self._new_datasets
+            for view in config.views_of(name).of_video
         ]
 
     def _weights(self) -> dict[Path, int]:
@@ -186,7 +188,7 @@ class Notice:
 
     def _download(self) -> str:
         datasets = self.config.datasets
-        models = self.config.published_views_of(self.dataset).values()
+        models = self.config.views_of(self.dataset).published.values()
         local_archives = [name for name in self._archives if getattr(datasets[name], "from_archives", ())]
         sizes = {
             self._title(name): size for name, size in self._archives.items() if name not in local_archives

@@ -62,7 +62,7 @@ class Sharing:
         recipe = self._config.recipe_of(dataset)
         job = getattr(self._config.jobs, f"pretrain_{stage}")
         section = getattr(recipe.pretraining, stage)
-        views = [view] if view else self._config.encoded_views_of(dataset, in_training=True)
+        views = [view] if view else self._config.views_of(dataset).encoded_in_training
         passes = [self._pass_mb(recipe, name, recipe.pretraining, section.batch_size) for name in views]
         least = max(passes, default=0) if section.caches_gradients(job.processes) else sum(passes)
         if not view or job.processes > 1:
@@ -80,7 +80,7 @@ class Sharing:
     def _of_training(self, dataset: str, view: str, job: GpuJob, pass_mb: float, passes: int) -> Share:
         """Return the share in which all passes of a step keep their activations, beside the backward pass."""
         wanted_mb = _CONTEXT_MB + _WEIGHTS_MB + (passes + 1) * pass_mb
-        views = len(self._config.encoded_views_of(dataset, in_training=True))
+        views = len(self._config.views_of(dataset).encoded_in_training)
         cores = self._gpus.cores_per_gpu
         most = min(views, self._gpus.card_mb / wanted_mb, cores / (job.threads or _LEAST_THREADS))
         jobs = max([1, *(count for count in SHARES if count <= most)])

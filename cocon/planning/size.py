@@ -125,7 +125,7 @@ class Size:
             rate, pixels = self._usual_rate_and_pixels()
             kept = share_kept(rate, recipe.extraction.fps)
             measured.frames = round(self.seconds * rate * kept)
-            for view in config.views_of(self.dataset)[:1]:  # the views share their decoding
+            for view in config.views_of(self.dataset).of_video[:1]:  # the views share their decoding
                 cost = typical.view_cost(recipe, view, config.device if gpus else "cpu")
                 decoding = pixels / kept * typical.DECODING_SECONDS
                 measured.per_frame[view] = replace(cost, seconds=cost.seconds + decoding)

@@ -190,7 +190,7 @@ class Plan:
         Encoders that are pretrained on another data set, and shards of another one, belong to its plan.
         """
         own_shards = self.config.owner_of_shards(self.dataset) == self.dataset
-        views = self.config.encoded_views_of(self.dataset, in_training=True)
+        views = self.config.views_of(self.dataset).encoded_in_training
         stages = [
             self._extraction() if own_shards else (),
             [self._pretraining(STAGE1, [view]) for view in views if STAGE1 in self.runs],
@@ -203,8 +203,11 @@ class Plan:
     def _extraction(self) -> Iterator[PlannedJobs]:
         section = self.config.datasets[self.dataset]
         signals = self.config.stored_signals_of(self.dataset)
-        alone = [*self.config.published_views_of(self.dataset), *map(section.stored_view, section.observed)]
-        for views in [*passes(self.recipe, self.config.views_of(self.dataset)), *((view,) for view in alone)]:
+        alone = [*self.config.views_of(self.dataset).published, *map(section.stored_view, section.observed)]
+        for views in [
+            *passes(self.recipe, self.config.views_of(self.dataset).of_video),
+            *((view,) for view in alone),
+        ]:
             shards = 1 if views[0] in signals else section.shards
             view_costs = [self._view_cost(view) for view in views]
             gpus = int(any(cost.on_gpu for cost in view_costs))
@@ -264,9 +267,9 @@ class Plan:
     def _features(self) -> Iterator[PlannedJobs]:
         videos = self.roles.labelled
         runs = len({(c.run, c.pretraining) for c in self.cells if self._reads_features(c.protocol)})
-        views = self.config.classified_views_of(self.dataset)
-        if not self.config.encoded_views_of(self.dataset):  # such a model is compared with the other views
-            views += self.config.teaching_views_of(self.dataset)
+        views = self.config.views_of(self.dataset).classified
+        if not self.config.views_of(self.dataset).encoded:  # such a model is compared with the other views
+            views += self.config.views_of(self.dataset).teaching
             runs = len({c.run for c in self.cells if c.pretraining == self.recipe.evaluation.delivered})
         for view in [view for view in views if view_named(view).is_encoded] if runs else ():
             yield PlannedJobs(
@@ -280,7 +283,7 @@ class Plan:
             )
         if runs := len({c.run for c in self.cells if c.view in TAUGHT_VIEWS}):
             yield PlannedJobs("teach", "teach", runs, typical.TEACHING_SECONDS, 1, 0)
-        for view in self.config.frozen_views_of(self.dataset):
+        for view in self.config.views_of(self.dataset).frozen:
             window_seconds = typical.STUDENT_WINDOW_SECONDS if shards_of(view) == MOBILENET else 0.0
             if runs := len({(c.run, c.pretraining) for c in self.cells if c.view == view}):
                 seconds = videos * self.windows * window_seconds

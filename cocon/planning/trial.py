@@ -83,5 +83,5 @@ def add_stored_speeds(measured: Measured, config: Config, dataset: str, gpus: in
 def _settings_key(config: Config, dataset: str, gpus: int) -> str:
     """Return a hash of what the speeds of a data set depend on, apart from the hardware."""
     recipe = changed_keys(config.recipe_of(dataset))
-    views = config.encoded_views_of(dataset, in_training=True)
+    views = config.views_of(dataset).encoded_in_training
     return fingerprint([recipe, views, changed_keys(config.jobs), gpus > 0])[:16]

@@ -132,7 +132,7 @@ class Bindings:
 
     def files_by_view(self, wildcards: Any, input: Any) -> list[str]:
         """Return the inputs of the kind ``views`` as arguments of the form VIEW=FILE."""
-        views = self._session.config.evaluated_views_of(wildcards.dataset, wildcards.pretraining)
+        views = self._session.config.views_of(wildcards.dataset).of_row(wildcards.pretraining)
         return [f"{view}={file}" for view, file in zip(views, input.views, strict=True)]
 
     def growing(self, **resources: int | RuleFunction) -> dict[str, RuleFunction]:

@@ -49,13 +49,15 @@ def _needed_views(session: Session, dataset: str) -> list[str]:
     needed: set[str] = set()
     for goal in session.request.goals:
         if goal.verb in ("extract", "eval", "model") and config.owner_of_shards(goal.dataset) == dataset:
-            needed.update(config.views_of(goal.dataset), config.published_views_of(goal.dataset))
+            needed.update(config.views_of(goal.dataset).of_video, config.views_of(goal.dataset).published)
         source = goal.pretrained_on(config)
         trains_all_views = PRESETS.keys() & goal.pretrainings and not config.datasets[source].encoders
         if trains_all_views and config.owner_of_shards(source) == dataset:
-            needed.update(config.views_of(source))
+            needed.update(config.views_of(source).of_video)
     return [
-        view for view in (*config.views_of(dataset), *config.published_views_of(dataset)) if view in needed
+        view
+        for view in (*config.views_of(dataset).of_video, *config.views_of(dataset).published)
+        if view in needed
     ]
 
 
@@ -69,7 +71,7 @@ def after_one_pass(session: Session, dataset: str, shard: str, view: str = "pose
 
 def one_pass_models(session: Session, dataset: str, shard: str) -> list[str]:
     """Return the receipts of the pretrained models that the pass over all views of a shard needs."""
-    views = session.config.published_views_of(dataset).keys() & _passes(session, dataset)[shard].views
+    views = session.config.views_of(dataset).published.keys() & _passes(session, dataset)[shard].views
     return [session.project.paths.download(dataset, view) for view in sorted(views)]
 
 
@@ -100,7 +102,10 @@ def after_mobilenet_pass(session: Session, dataset: str, run: str, pretraining: 
     It waits only if both jobs are needed anyway, so that this input adds no job to the plan. On a cluster,
     they run side by side.
     """
-    if view not in evaluation.COMPUTED_WITH_MOVEMENT or not session.config.teacher_of_student(dataset):
+    if (
+        view not in evaluation.COMPUTED_WITH_MOVEMENT
+        or not session.config.views_of(dataset).teacher_of_student
+    ):
         return []
     if (
         session.request.is_partial
@@ -140,6 +145,6 @@ def only_if_one_network(session: Session, dataset: str) -> list[str]:
     The wildcard constraint of ``extract_persons`` is fixed before a new project's backends are chosen.
     """
     config = session.config
-    if ("pose", "mask") in extraction.passes(config.recipe_of(dataset), config.views_of(dataset)):
+    if ("pose", "mask") in extraction.passes(config.recipe_of(dataset), config.views_of(dataset).of_video):
         return []
     return [f"{session.project.paths.dataset(dataset)}/.no_shared_network"]

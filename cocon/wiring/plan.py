@@ -63,7 +63,7 @@ class Plan:
             for goal in self._request.goals:
                 new_datasets = downloads.new_to(self._config, goal.verb, goal.dataset)
                 for dataset in set(new_datasets).intersection(goal.datasets(self._config)):
-                    jobs += [("extract", dataset, view) for view in self._config.views_of(dataset)]
+                    jobs += [("extract", dataset, view) for view in self._config.views_of(dataset).of_video]
         return jobs
 
     def check_settings(self, datasets: Iterable[str]) -> None:

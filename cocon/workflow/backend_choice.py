@@ -55,7 +55,9 @@ def explain_choice(config: Config, dataset: str, target: str, *, has_gpu: bool) 
         has_gpu: whether the jobs of the run can have a GPU.
     """
     extraction = config.recipe_of(dataset).extraction
-    views = [view for view in unconfigured_views(config, dataset) if view in config.views_of(dataset)]
+    views = [
+        view for view in unconfigured_views(config, dataset) if view in config.views_of(dataset).of_video
+    ]
     backends = {view: getattr(extraction, view).backend for view in views}
     if not backends:
         return []

@@ -116,7 +116,7 @@ class Paths:
 
     def all_shards(self, dataset: str) -> list[str]:
         """Return the shards of all views that are trained."""
-        return self.shards_read(dataset, self.config.encoded_views_of(dataset, in_training=True))
+        return self.shards_read(dataset, self.config.views_of(dataset).encoded_in_training)
 
     def views_read(self, dataset: str, views: Iterable[str]) -> list[str]:
         """Return the stored views that are needed to read some views.
@@ -173,7 +173,7 @@ class Paths:
 
     def start(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """Return the encoders that stage 2 starts from."""
-        views = self.config.encoded_views_of(dataset, in_training=True)
+        views = self.config.views_of(dataset).encoded_in_training
         if folder := self.config.datasets[dataset].start_from:
             return [str(folder / f"{view}.safetensors") for view in views]
         return self.encoders(dataset, self.start_run(run, pretraining), start_of(pretraining), views)
@@ -203,7 +203,7 @@ class Paths:
 
     def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """Return the feature files of all trained views."""
-        views = self.config.evaluated_views_of(dataset, pretraining)
+        views = self.config.views_of(dataset).of_row(pretraining)
         return [self.features(dataset, run, pretraining, view) for view in views]
 
     def evaluation(self, dataset: str, run: str, pretraining: str) -> str:
@@ -273,7 +273,7 @@ class Paths:
     def truth_figures(self, dataset: str) -> list[str]:
         """Return the comparisons with the ground truth that the report of a demo shows."""
         settings = self.config.datasets[dataset]
-        has_truth = {"flow", "mask", "pose"}.intersection(self.config.views_of(dataset))
+        has_truth = {"flow", "mask", "pose"}.intersection(self.config.views_of(dataset).of_video)
         if not isinstance(settings, DemoDataset) or not has_truth:
             return []
         backends = [self.scores_of_backends(dataset)] if settings.compare_backends else []

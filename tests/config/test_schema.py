@@ -22,7 +22,7 @@ def test_views_that_a_table_by_view_does_not_name_have_their_defaults() -> None:
 )
 def test_views_of_a_data_set_are_among_all_views_in_their_order(of_all: list, expected: list) -> None:
     config = load(VALID, OTHER, f"views: {of_all}", "datasets: {other: {views: [flow, rgb]}}")
-    assert (config.views_of("demo"), config.views_of("other")) == (of_all, expected)
+    assert (config.views_of("demo").of_video, config.views_of("other").of_video) == (of_all, expected)
 
 
 @pytest.mark.parametrize(

@@ -95,7 +95,11 @@ def test_splits_whose_test_videos_are_pretrained_on(pretrain_split: str, seen: s
 
 def test_the_miniature_differs_from_the_paper_only_in_size(repository: Path) -> None:
     config = load_config(repository / "config.yaml", repository / "config" / "miniature.yaml")
-    assert config.views_of("hmdb51") == config.views_of("ucf101") == ["rgb", "flow", "mask", "pose"]
+    assert (
+        config.views_of("hmdb51").of_video
+        == config.views_of("ucf101").of_video
+        == ["rgb", "flow", "mask", "pose"]
+    )
     keys = {line.partition(":")[0] for line in paper_differences(config, "hmdb51", {})}
     assert {key for key in keys if key.startswith(("pretraining.", "evaluation."))} == {
         "pretraining.stage1.epochs",

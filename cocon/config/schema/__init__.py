@@ -9,7 +9,7 @@ the names that the rest of the project needs.
 # mypy: implicit-reexport
 from cocon.config.schema.base import PositiveInt, Section, ViewExtraction, ViewName
 from cocon.config.schema.clip import Clip
-from cocon.config.schema.config import Ablation, Config, Recipe
+from cocon.config.schema.config import Ablation, Config
 from cocon.config.schema.datasets import (
     ALL,
     COMMON,
@@ -48,4 +48,5 @@ from cocon.config.schema.protocols import (
     Protocol,
     Retrieval,
 )
+from cocon.config.schema.recipe import Recipe
 from cocon.config.schema.training import Probing, Running, Training

@@ -1,4 +1,4 @@
-"""The top level of ``config.yaml``, its recipes and ablations, and the checks across sections."""
+"""The top level of ``config.yaml``, its ablations, and the checks across sections."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -14,19 +14,18 @@ from pydantic import (
     model_validator,
 )
 
-from cocon.config import flat, merged, nested
+from cocon.config import flat
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName
-from cocon.config.schema.clip import Clip
+from cocon.config.schema.dataset_views import DatasetViews
 from cocon.config.schema.datasets import Dataset, DemoDataset, FolderDataset
-from cocon.config.schema.evaluation import Evaluation, PretrainingName
+from cocon.config.schema.evaluation import PretrainingName
 from cocon.config.schema.extraction import BackendName, Extraction
 from cocon.config.schema.jobs import Jobs
 from cocon.config.schema.made import Made
 from cocon.config.schema.model_views import faults_of_model_views
-from cocon.config.schema.network import Network, without_unread_shape
 from cocon.config.schema.observed import ObservedView
-from cocon.config.schema.pretraining import Pretraining
 from cocon.config.schema.protocols import Protocol
+from cocon.config.schema.recipe import Recipe
 from cocon.config.typed import expanded
 from cocon.errors import CoConError
 from cocon.registry.backends import FROM_FILES
@@ -39,8 +38,7 @@ from cocon.registry.pretrainings import (
     WITHOUT_STAGE1,
     without_checkpoints,
 )
-from cocon.registry.published_models import is_student, view_name
-from cocon.registry.views import MOBILENET, SKELETON, STATISTICS, TAUGHT_VIEWS, view_named
+from cocon.registry.published_models import view_name
 
 #: A data set with one of these names would have a target named like a rule, such as pretrain_stage1.
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
@@ -49,39 +47,6 @@ _KEYS_OF_ENCODERS = {"pretrain_on", "encoders", "start_from"}
 #: The two keys of a sweep that are none of a recipe: the set of views, and the amount of training labels.
 SWEPT_VIEWS = "views"
 SWEPT_LABELS = "labels"
-
-
-class Recipe(Section):
-    """The settings of extraction, pretraining and evaluation, by default those of the paper's text."""
-
-    extraction: Extraction = Extraction()
-    clip: Clip = Clip()
-    network: Network = Network()
-    pretraining: Pretraining = Pretraining()
-    evaluation: Evaluation = Evaluation()
-
-    def with_backends(self, backends: dict[str, str]) -> Self:
-        """Return a copy in which some views have other backends."""
-        sections = {
-            view: getattr(self.extraction, view).model_copy(update={"backend": backend})
-            for view, backend in backends.items()
-        }
-        return self.model_copy(update={"extraction": self.extraction.model_copy(update=sections)})
-
-    def document_with(self, changes: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the keys that are set, with other values for some dotted keys; it is not validated."""
-        return with_changes(self.model_dump(mode="json", by_alias=True, exclude_unset=True), changes)
-
-
-def with_changes(recipe: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the document of a recipe with other values for some dotted keys."""
-    document = dict(recipe)
-    for key, value in changes.items():
-        section, _, name = key.rpartition(".")
-        if name in ("epochs", "steps"):  # either replaces the other
-            document = merged(document, nested({f"{section}.epochs": None, f"{section}.steps": None}))
-        document = merged(document, nested({key: value}))
-    return dict(without_unread_shape(document, changes))
 
 
 def changes_of_recipe(changes: Mapping[str, Any]) -> dict[str, Any]:
@@ -265,9 +230,11 @@ class Config(Section):
         base = self.datasets.get(self.datasets[dataset].based_on)
         if base and base.model_views == self.datasets[dataset].model_views:
             followed = ""  # the user has chosen them for the base; this data set then sees whole frames
-        faults = list(faults_of_model_views(self.datasets[dataset], self.views_of(dataset), followed))
+        faults = list(
+            faults_of_model_views(self.datasets[dataset], self.views_of(dataset).of_video, followed)
+        )
         if self.recipe_of(dataset).evaluation.saves_finetuned:
-            for view in filter(self.datasets[dataset].model_may_use, self.published_views_of(dataset)):
+            for view in filter(self.datasets[dataset].model_may_use, self.views_of(dataset).published):
                 faults.append(f"a fine-tuned model cannot use {view}; leave it out, or unset model_protocol")
         return faults
 
@@ -298,36 +265,9 @@ class Config(Section):
         """The backends that replace the defaults, by data set and view; see :mod:`cocon.config.backends`."""
         return self._chosen_backends
 
-    def views_of(self, dataset: str) -> list[str]:
-        """Return the views of a data set's videos, or none if it has only tracks or sensors.
-
-        These are the top-level views that the data set lists too, or all of them if it lists none of them.
-        Precomputed ones need not be listed. A variant of a sweep of views has exactly the swept ones.
-        """
-        if swept := self.swept(dataset, SWEPT_VIEWS):
-            return [view for view in self.views if view in swept]
-        if any(view.files is None for view in self.observed_of(dataset).values()):
-            return []
-        listed = self.datasets[dataset].views
-        chosen = [view for view in self.views if view in listed] or self.views
-        return [view for view in self.views if view in chosen or view in self.datasets[dataset].precomputed]
-
-    def added_views_of(self, dataset: str) -> list[str]:
-        """Return the views that a data set lacks, and extracts only for others that read its shards."""
-        readers = [name for name, section in self.datasets.items() if section.shards_of == dataset]
-        read = {view for name in readers for view in self.views_of(name)}
-        return [view for view in self.views if view in read and view not in self.views_of(dataset)]
-
-    def predicting_views_of(self, dataset: str) -> list[str]:
-        """Return the views of a data set's videos that its model may use."""
-        return list(filter(self.datasets[dataset].model_may_use, self.views_of(dataset)))
-
-    def training_views_of(self, dataset: str) -> list[str]:
-        """Return the views, of the video or observed, that only pretrain the encoders of a data set."""
-        source = self.trained_on(dataset)
-        present = [*self.views_of(dataset), *self.observed_of(dataset)]
-        used = set(filter(self.datasets[dataset].model_may_use, present))
-        return [name for name in (*self.views_of(source), *self.observed_of(source)) if name not in used]
+    def views_of(self, dataset: str) -> DatasetViews:
+        """Return the views of a data set, by their kind and their use."""
+        return DatasetViews(self, dataset, self.swept(dataset, SWEPT_VIEWS))
 
     def observed_of(self, dataset: str) -> dict[str, ObservedView]:
         """Return the second videos, tracks and sensors of a data set, sorted by name."""
@@ -338,90 +278,10 @@ class Config(Section):
         section = self.datasets[dataset]
         return [section.stored_view(name) for name, view in section.observed.items() if not view.is_video]
 
-    def observed_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
-        """Return the views that are computed from observed ones. ``in_training`` adds training-only ones."""
-        section = self.datasets[dataset]
-        names = [name for name in self.observed_of(dataset) if in_training or section.model_may_use(name)]
-        return [view for name in names for view in section.views_of(name)]
-
-    def encoded_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
-        """Return the views of a data set that have an encoder. ``in_training`` adds training-only ones."""
-        views = self.views_of(dataset) if in_training else self.predicting_views_of(dataset)
-        views += self.observed_views_of(dataset, in_training=in_training)
-        return [view for view in views if view_named(view).is_encoded]
-
-    def evaluated_views_of(self, dataset: str, pretraining: str) -> list[str]:
-        """Return the encoded views that a row of a table has: all, unless it is a checkpoint."""
-        views = self.encoded_views_of(dataset)
-        files = self.datasets[dataset].checkpoints.get(pretraining, views)
-        return [view for view in views if view in files]
-
-    def has_all_views(self, dataset: str, pretraining: str) -> bool:
-        """Return whether a row has an encoder of every view. Only then can its ensembles be compared."""
-        views = self.encoded_views_of(dataset, in_training=True)
-        return set(views) <= set(self.datasets[dataset].checkpoints.get(pretraining, views))
-
-    def published_views_of(self, dataset: str) -> dict[str, str]:
-        """Return the source of each pretrained model that a data set's model uses or learns from, by view."""
-        section = self.datasets[dataset]
-        if section.published_teachers and self.is_taught(dataset):
-            return section.published_views
-        return {
-            view: source for view, source in section.published_views.items() if section.model_may_use(view)
-        }
-
-    def teacher_of_student(self, dataset: str) -> str:
-        """Return the view that teaches a data set's ``mobilenet`` where to look, or "" if none does.
-
-        Poses teach it more than masks do. The student of recordings stays untaught. So does one that all
-        folds would share, since each clip is tested in one of them.
-        """
-        section = self.datasets[dataset]
-        if section.form != CLIPS or not is_student(self.published_views_of(dataset).get(MOBILENET, "")):
-            return ""
-        if getattr(section, "folds", None) and not self.pretrains_itself(dataset):
-            return ""
-        return next((view for view in ("pose", "mask") if view in self.views_of(dataset)), "")
-
     def pretrains_itself(self, dataset: str) -> bool:
         """Return whether the encoders of a data set's model are pretrained here, on its own videos."""
         is_untrained = self.recipe_of(dataset).evaluation.delivered == RANDOM
         return self.trained_on(dataset) == dataset and not (self.datasets[dataset].encoders or is_untrained)
-
-    def frozen_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
-        """Return the views without an encoder: statistics, pretrained models and those of the student.
-
-        ``in_training`` adds those that the model may not use.
-        """
-        usable = [*self.views_of(dataset), *self.published_views_of(dataset)]
-        if not in_training:
-            usable = list(filter(self.datasets[dataset].model_may_use, usable))
-        observed = self.observed_views_of(dataset, in_training=in_training)
-        views = [view for view in observed if view.endswith(STATISTICS)]
-        views += [view for view in self.published_views_of(dataset) if view in usable]
-        if MOBILENET in usable and self.teacher_of_student(dataset):
-            views += TAUGHT_VIEWS
-        if self.recipe_of(dataset).evaluation.skeleton and "pose" in usable:
-            views.insert(0, SKELETON)
-        return views
-
-    def classified_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
-        """Return the views with and without an encoder. ``in_training`` adds those that the model lacks."""
-        encoded = self.encoded_views_of(dataset, in_training=in_training)
-        return [*encoded, *self.frozen_views_of(dataset, in_training=in_training)]
-
-    def teaching_views_of(self, dataset: str) -> list[str]:
-        """Return the views that the model may not use, but that help to give it its pseudo-labels.
-
-        A model without encoders is also compared with them, where the weights of views are learned.
-        """
-        is_weighted = self.recipe_of(dataset).evaluation.ensemble_views == "weighted"
-        is_of_clips = self.datasets[dataset].form == CLIPS
-        is_compared = is_weighted and is_of_clips and not self.encoded_views_of(dataset)
-        if self.datasets[dataset].is_multi_label or not (self.is_taught(dataset) or is_compared):
-            return []
-        used = self.classified_views_of(dataset)
-        return [view for view in self.classified_views_of(dataset, in_training=True) if view not in used]
 
     def is_taught(self, dataset: str) -> bool:
         """Return whether a data set's classifier takes pseudo-labels from views outside its model."""
@@ -445,8 +305,8 @@ class Config(Section):
         if precomputed := self.datasets[dataset].precomputed:
             recipe = recipe.with_backends(dict.fromkeys(precomputed, FROM_FILES))
         # Variants keep the framing of their data set, or a table of views would compare framings too.
-        predicting = self.predicting_views_of(self.original_of(dataset))
-        has_only_pretrained = not predicting and bool(self.views_of(dataset))
+        predicting = self.views_of(self.original_of(dataset)).of_video_in_model
+        has_only_pretrained = not predicting and bool(self.views_of(dataset).of_video)
         if recipe.clip.follows and recipe.clip.follows not in predicting and not has_only_pretrained:
             return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
         return recipe
@@ -605,7 +465,7 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
     """Yield the mismatches between a data set and the shards and encoders that it reads."""
     dataset = config.datasets[name]
     key = f"datasets.{name}"
-    views = config.views_of(name)
+    views = config.views_of(name).of_video
     other = config.owner_of_shards(name)
     source = config.trained_on(name)
     owner = config.datasets[other]
@@ -621,8 +481,8 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         dataset.chosen_classes and dataset.chosen_classes <= owner.chosen_classes
     ):
         yield f"{key}.shards_of: '{other}' keeps only some classes; set {key}.classes to these, or to fewer"
-    added = set(views) - set(config.views_of(other)) if dataset.based_on else set()
-    if lacking := {*views, *dataset.observed} - {*config.views_of(other), *owner.observed, *added}:
+    added = set(views) - set(config.views_of(other).of_video) if dataset.based_on else set()
+    if lacking := {*views, *dataset.observed} - {*config.views_of(other).of_video, *owner.observed, *added}:
         yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
     for view in sorted(added):
         as_extracted = getattr(config.written_recipe_of(other).extraction, view)
@@ -633,7 +493,10 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
                 f"recipes.{dataset.recipe}.extraction.{view}: '{other}' extracts the views of {name}, so "
                 f"move these keys to recipes.{owner.recipe}"
             )
-    if lacking := {*views, *dataset.observed} - {*config.views_of(source), *config.observed_of(source)}:
+    if lacking := {*views, *dataset.observed} - {
+        *config.views_of(source).of_video,
+        *config.observed_of(source),
+    }:
         yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
     if unused := dataset.precomputed.keys() - set(config.views):
         yield f"{key}.precomputed: {min(unused)} is not among the top-level views"

@@ -68,7 +68,7 @@ def account_for_files(config: Config, name: str) -> str:
 def _damaged(config: Config, name: str, listing: Listing) -> Iterator[_Unused]:
     """Yield the files that the extraction has skipped or repaired, as far as its shards are here."""
     section = config.datasets[name]
-    views = [*config.views_of(name), *map(section.stored_view, section.observed)]
+    views = [*config.views_of(name).of_video, *map(section.stored_view, section.observed)]
     for view in views:
         origin = view_named(view).origin
         if origin in listing.observed:

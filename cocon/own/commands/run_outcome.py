@@ -95,14 +95,14 @@ def _say_new_results(config: Config, targets: Sequence[str], progress: Progress)
         model = shlex.join([str(folder / "model"), *plugin_options()])
         project = shlex.join([str(folder), *plugin_options()])
         say(f"\nmodel: {(folder / 'model').absolute()}")
-        needs_views = config.observed_views_of(name) or _views_to_give(config, name)
+        needs_views = config.views_of(name).observed or _views_to_give(config, name)
         has_classes = bool(read_json(folder / "model" / "model.json")["classes"])
         if has_classes and needs_views:
             _say_how_to_predict(config, name, model)
         elif has_classes:
             say(f"  label new videos:     cocon predict NEW_VIDEOS --model {model}")
             say(f"  draw a timeline:      cocon predict VIDEO --model {model} --timeline")
-        example = "VIDEO" if config.views_of(name) else "FILE"
+        example = "VIDEO" if config.views_of(name).of_video else "FILE"
         say(f"  find similar moments: cocon search {example} --in {project}")
         guide_for(config, name).say_what_to_label()
     for name in data_sets_of(config, targets):
@@ -130,7 +130,7 @@ def _warn_of_empty_views(config: Config, dataset: str) -> None:
     from cocon.workflow.project import Paths
 
     paths = Paths(config)
-    shards = {view: map(Path, paths.shards(dataset, view)) for view in config.views_of(dataset)}
+    shards = {view: map(Path, paths.shards(dataset, view)) for view in config.views_of(dataset).of_video}
     for line in empty_views(shards):
         log.warning("%s: %s", dataset, line)
 
@@ -144,7 +144,7 @@ def _say_cut_borders(config: Config, dataset: str) -> None:
         return
     paths = Paths(config)
     shards = {}
-    for view in [*config.encoded_views_of(dataset, in_training=True), *config.published_views_of(dataset)]:
+    for view in [*config.views_of(dataset).encoded_in_training, *config.views_of(dataset).published]:
         files = [Path(file) for file in paths.shards(dataset, view) if os.path.isfile(file)]
         if files and not view_named(view).is_observed:
             shards[view] = list(map(Shard, files))

@@ -132,7 +132,7 @@ def _check_subjects(config: Config, name: str, subjects: Subjects) -> None:
     section = config.datasets[name]
     if "mask" in section.precomputed:
         return
-    views = config.views_of(name)
+    views = config.views_of(name).of_video
     follows_motion = config.recipe_of(name).extraction.mask.backend == "motion"
     are_for_persons = "pose" in views and not follows_motion
     are_for_others = "pose" not in views and "pose" in config.views and "mask" in views and follows_motion

@@ -70,7 +70,7 @@ def views_of_steps(config: Config, dataset: str) -> dict[str, str]:
     if follows_mask and recipe.evaluation.time_step <= STEP / 2:
         views.append(SPARSE_SILHOUETTE)
     views += [name for name in (MOTION, DIFFERENCES) if recipe.evaluation.motion and shards_of(name) in views]
-    views += config.observed_views_of(dataset)
+    views += config.views_of(dataset).observed
     return {view: view for view in views} | _extra_views(config, dataset, views)
 
 

@@ -76,7 +76,7 @@ class RecordingsPlan(Plan):
         for name, view in views_of_steps(self.config, self.dataset).items():
             seconds = 0.0
             gpus = 0
-            if view in self.config.encoded_views_of(self.dataset):
+            if view in self.config.views_of(self.dataset).encoded:
                 mirrored = mirror_settings(self.recipe, [view]).get("mirror", True)
                 blocks = self.instants * (1 + mirrored) / self.recipe.clip.blocks
                 seconds = blocks * self._inference_seconds(view)

@@ -24,7 +24,7 @@ def pending_checks(project: Project, dataset: str) -> dict[str, str]:
     """Return the marker file of the check for each view that a large backend has yet to extract."""
     config = project.config
     markers: dict[str, str] = {}
-    for view in (*config.views_of(dataset), *config.added_views_of(dataset)):
+    for view in (*config.views_of(dataset).of_video, *config.views_of(dataset).extracted_for_others):
         if not is_checked(config, dataset, view):
             continue
         backend = backend_named(view, backend_of(config.recipe_of(dataset), view))

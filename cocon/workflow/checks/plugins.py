@@ -21,7 +21,7 @@ def try_encoders(config: Config, dataset: str) -> None:
         ConfigError: one fails, or returns a wrong shape.
     """
     recipe = config.recipe_of(dataset)
-    for view in config.encoded_views_of(dataset, in_training=True):
+    for view in config.views_of(dataset).encoded_in_training:
         network = recipe.network.of(view)
         if network.entry.part:
             from cocon.models.plugin import try_encoder  # runs without plugins are planned without torch
@@ -36,7 +36,7 @@ def check_pretrainings(config: Config, dataset: str, pretrainings: Sequence[str]
         ConfigError: they would not be used, or not be trained exactly.
     """
     recipe = config.recipe_of(dataset)
-    views = config.encoded_views_of(dataset, in_training=True)
+    views = config.views_of(dataset).encoded_in_training
     check_encoders_are_used(recipe.network, views)
     has_own_encoder = any(recipe.network.of(view).entry.part for view in views)
     for pretraining in pretrainings:

@@ -125,10 +125,13 @@ def _fetch_student(config: Config, jobs: Sequence[tuple[str, str, str]]) -> None
 def _runs_student(config: Config, rule: str, dataset: str, view: str) -> bool:
     """Return whether a job needs MobileNet from the cache. A taught one is among the results."""
     if rule == "model":
-        is_read = config.datasets[dataset].model_may_use(MOBILENET) and not config.teacher_of_student(dataset)
+        is_read = (
+            config.datasets[dataset].model_may_use(MOBILENET)
+            and not config.views_of(dataset).teacher_of_student
+        )
     else:
         is_read = rule == "teach" or (rule in ("features", "instants") and view == MOBILENET)
-    return is_read and is_student(config.published_views_of(dataset).get(MOBILENET, ""))
+    return is_read and is_student(config.views_of(dataset).published.get(MOBILENET, ""))
 
 
 def check_installed(config: Config, dataset: str, view: str) -> None:

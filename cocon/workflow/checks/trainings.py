@@ -29,7 +29,7 @@ def check_pretraining(project: Project, dataset: str, run: str, pretraining: str
     recipe = f"recipes.{config.datasets[dataset].recipe}"
     stage = STAGE1 if pretraining == STAGE1 else "stage2"
     preset = "cpc" if pretraining == STAGE1 else pretraining
-    views = config.encoded_views_of(dataset, in_training=True)
+    views = config.views_of(dataset).encoded_in_training
     if len(views) == 1 and all(TERMS[name].between_views for name in PRESETS[preset].terms):
         raise ConfigError(
             f"the pretraining {preset} compares views, and {dataset} has only {views[0]}",

@@ -131,7 +131,8 @@ def speeds_files(project: Project, goal: Goal) -> dict[str, list[str]]:
     config = project.config
     files: dict[str, list[str]] = {rule: [] for rule in TRIED_RULES}
     for dataset in goal.datasets(config):
-        unread = set(config.added_views_of(dataset)) - set(config.views_of(goal.dataset))
+        for_others = config.views_of(dataset).extracted_for_others
+        unread = set(for_others) - set(config.views_of(goal.dataset).of_video)
         for view in long_extractions(project, dataset):
             if view not in unread:
                 files["extract"].append(_speeds_file(project, dataset, "extract", view))
@@ -147,7 +148,7 @@ def _trainings(project: Project, goal: Goal) -> list[tuple[str, str, str]]:
     trainings = []
     if config.datasets[source].published and not config.datasets[source].encoders:
         needed = with_starts(project.paths, source, [("", name) for name in goal.pretrainings])
-        first_view = config.views_of(source)[0]
+        first_view = config.views_of(source).of_video[0]
         for _, name in needed:
             if name == RANDOM:
                 continue
@@ -164,15 +165,15 @@ def _trainings(project: Project, goal: Goal) -> list[tuple[str, str, str]]:
 
 def _gets_new_frames(project: Project, dataset: str) -> bool:
     views = long_extractions(project, project.config.owner_of_shards(dataset))
-    return any(view in views for view in project.config.views_of(dataset))
+    return any(view in views for view in project.config.views_of(dataset).of_video)
 
 
 def _passes(project: Project, dataset: str) -> list[tuple[str, ...]]:
     """Return the views that are extracted together. The first view of each pass names its trial."""
     config = project.config
-    others = [*config.added_views_of(dataset), *config.published_views_of(dataset)]
+    others = [*config.views_of(dataset).extracted_for_others, *config.views_of(dataset).published]
     alone = [(view,) for view in (*others, *_cameras(project, dataset))]
-    return [*extraction.passes(config.recipe_of(dataset), config.views_of(dataset)), *alone]
+    return [*extraction.passes(config.recipe_of(dataset), config.views_of(dataset).of_video), *alone]
 
 
 def _cameras(project: Project, dataset: str) -> list[str]:
@@ -191,7 +192,11 @@ def _signals(project: Project, dataset: str) -> list[str]:
 
 
 def _trained_views(project: Project, dataset: str) -> list[str]:
-    return [*project.config.views_of(dataset), *_cameras(project, dataset), *_signals(project, dataset)]
+    return [
+        *project.config.views_of(dataset).of_video,
+        *_cameras(project, dataset),
+        *_signals(project, dataset),
+    ]
 
 
 def _sampled_shard(project: Project, dataset: str) -> str:
@@ -223,7 +228,7 @@ def try_extract(project: Project, dataset: str, view: str) -> Job:
 def try_pretraining(project: Project, dataset: str, training: str) -> Job:
     """Return the job that takes a few steps of ``stage1`` with each view, or of a loss with all views."""
     if training == STAGE1:
-        real = encoders.pretrain_stage1(project, dataset, "", project.config.views_of(dataset)[0])
+        real = encoders.pretrain_stage1(project, dataset, "", project.config.views_of(dataset).of_video[0])
     else:
         real = encoders.pretrain_stage2(project, dataset, "", training)
     settings = json.loads(real.options[real.options.index("--settings") + 1])

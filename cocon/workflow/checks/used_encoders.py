@@ -17,11 +17,11 @@ def describe_model_views(config: Config, dataset: str) -> str:
     if not section.model_views:
         return ""
     sentences = [f"The model of {dataset} uses only {', '.join(section.model_views)}."]
-    if section.model_may_use(MOBILENET) and (teacher := config.teacher_of_student(dataset)):
+    if section.model_may_use(MOBILENET) and (teacher := config.views_of(dataset).teacher_of_student):
         sentences.append(f"The view {teacher} is distilled into {MOBILENET}.")
-    pretraining_views = config.training_views_of(dataset)
-    labelling_views = config.teaching_views_of(dataset)
-    has_encoders = bool(config.encoded_views_of(dataset))
+    pretraining_views = config.views_of(dataset).only_for_pretraining
+    labelling_views = config.views_of(dataset).teaching
+    has_encoders = bool(config.views_of(dataset).encoded)
     if pretraining_views and has_encoders:
         sentences.append(f"Only in pretraining: {', '.join(pretraining_views)}.")
     if labelling_views and not has_encoders:
@@ -31,7 +31,7 @@ def describe_model_views(config: Config, dataset: str) -> str:
         )
     elif labelling_views:
         sentences.append(f"If clips have no label, these help to label them: {', '.join(labelling_views)}.")
-    if unused := [view for view in section.published_views if view not in config.published_views_of(dataset)]:
+    if unused := [view for view in section.published_views if view not in config.views_of(dataset).published]:
         sentences.append(f"Not used: {', '.join(unused)}.")
     followed = config.written_recipe_of(dataset).clip.follows
     if followed in pretraining_views and config.recipe_of(dataset).clip.framing == "whole":
@@ -64,7 +64,7 @@ def warnings_of_pretrain_on(config: Config, goal: Goal) -> Iterator[str]:
 
 def _differences(config: Config, source: str, dataset: str) -> str:
     """Name the settings of frames, clips and networks in which a data set differs from its encoders'."""
-    views = config.encoded_views_of(dataset)
+    views = config.views_of(dataset).encoded
     if not views:
         return ""
     trained = _settings_of_encoders(config, source, views)

@@ -92,7 +92,7 @@ def neighbours(project: Project, dataset: str, run: str, pretraining: str, split
 
 def frame_size(project: Project, dataset: str, split: str) -> Job:
     """Return the job that classifies videos by their frame size alone, which any view's shards record."""
-    view = project.config.views_of(dataset)[0]
+    view = project.config.views_of(dataset).of_video[0]
     job = project.job(
         project.paths.frame_size(dataset, split),
         f"frame sizes of {dataset}",
@@ -125,7 +125,11 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
     for kind in ("metrics", "scores", "relations", "neighbours"):
         inputs[kind] = sorted({file for files in files_by_label.values() for file in files[kind]})
     # The baseline of frame sizes learns from all labels.
-    if inputs["neighbours"] and project.config.views_of(dataset) and SWEPT_LABELS not in section.sweep:
+    if (
+        inputs["neighbours"]
+        and project.config.views_of(dataset).of_video
+        and SWEPT_LABELS not in section.sweep
+    ):
         inputs["sizes"] = [paths.frame_size(dataset, split) for split in splits]
     depends: Document = {"version": STAGES["ablation"], "metrics": sorted(cell.name for cell in cells)}
     # Under a section of the recipe, so that it also differs from a record that lacks the key.
@@ -170,7 +174,7 @@ def _logs(project: Project, ablation: str, variant: str) -> list[str]:
     """Return the logs of all trainings behind a variant. Untrained encoders have a path, but no file."""
     source = project.config.trained_on(variant)
     encoders = with_starts(project.paths, source, _compared_encoders(project, ablation, variant))
-    views = project.config.encoded_views_of(source, in_training=True)
+    views = project.config.views_of(source).encoded_in_training
     return sorted({project.paths.log(source, *encoder, view) for encoder, view in product(encoders, views)})
 
 
@@ -180,7 +184,7 @@ def _settings(config: Config, ablation: str) -> Document:
     datasets = dict.fromkeys([section.dataset, config.trained_on(section.dataset)])
     return {
         "seed": config.seed,
-        "views": list(config.views_of(section.dataset)),
+        "views": list(config.views_of(section.dataset).of_video),
         "ablations": {ablation: section.model_dump(mode="json")},
         "datasets": {name: _keys_of(config, name) for name in datasets},
         "recipes": {
@@ -209,7 +213,7 @@ def _cells(project: Project, ablation: str, variant: str) -> list[Cell]:
     for (run, split), pretrainings in _runs(project, ablation, variant).items():
         for pretraining, protocol in product(pretrainings, section.protocols):
             views = ablation_rows(project.config, variant, pretraining)
-            if sweeps_frozen_views and project.config.has_all_views(variant, pretraining):
+            if sweeps_frozen_views and project.config.views_of(variant).row_has_all(pretraining):
                 frozen = frozen_views(project.config, variant, pretraining, protocol)
                 views += [*frozen, ENSEMBLE] if frozen else []
             cells += [Cell(run, pretraining, view, protocol, split) for view in views]
@@ -234,7 +238,7 @@ def _compared_files(project: Project, dataset: str, cells: Sequence[Cell]) -> _F
         files["relations"] = [
             paths.relations(dataset, run, name, split)
             for run, name, split in encoders
-            if project.config.has_all_views(dataset, name)
+            if project.config.views_of(dataset).row_has_all(name)
         ]
     return files
 
@@ -278,7 +282,7 @@ def curves(project: Project, dataset: str, ablation: str) -> Job:
     source = project.config.trained_on(dataset)
     compared = _compared_encoders(project, ablation, dataset)
     trained = [(run, name) for run, name in with_starts(paths, source, compared) if name != RANDOM]
-    views = one_of(config.encoded_views_of(source, in_training=True))
+    views = one_of(config.views_of(source).encoded_in_training)
     logs = []
     for run in dict(trained):
         if (run, STAGE1) in trained:
@@ -359,8 +363,8 @@ def _pretrainings(config: Config, ablation: str, variant: str) -> list[str]:
     names = list(config.ablations[ablation].pretrainings)
     if not config.swept(variant, SWEPT_VIEWS):
         return names
-    views = config.encoded_views_of(config.trained_on(variant), in_training=True)
-    possible = [name for name in names if config.evaluated_views_of(variant, name)]
+    views = config.views_of(config.trained_on(variant)).encoded_in_training
+    possible = [name for name in names if config.views_of(variant).of_row(name)]
     if len(views) == 1:
         possible = [name for name in possible if not (name in PRESETS and PRESETS[name].needs_two_views)]
     if not possible:

@@ -73,11 +73,11 @@ def check_checkpoints(project: Project, dataset: str, rows: Iterable[str]) -> No
             raise ConfigError(
                 f"{dataset} has no checkpoint '{name}'", f"add it to datasets.{dataset}.checkpoints"
             )
-        views = config.evaluated_views_of(dataset, name)
+        views = config.views_of(dataset).of_row(name)
         if not views:
             raise ConfigError(
                 f"datasets.{dataset}.checkpoints.{name} has no view that {dataset} evaluates with an encoder",
-                f"give it a file of {' or '.join(config.encoded_views_of(dataset)) or 'such a view'}",
+                f"give it a file of {' or '.join(config.views_of(dataset).encoded) or 'such a view'}",
             )
         for view in views:
             _check_file(project, dataset, name, view)

@@ -21,7 +21,7 @@ def teach(project: Project, dataset: str, run: str) -> Job:
     """
     config = project.config
     paths = project.paths
-    teacher = config.teacher_of_student(dataset)
+    teacher = config.views_of(dataset).teacher_of_student
     split = paths.pretrained_on(dataset, run) if config.pretrains_itself(dataset) else COMMON
     seed = paths.seed_of(run)
     outputs = [paths.student(dataset, run), paths.distillation_log(dataset, run)]

@@ -57,9 +57,7 @@ def pretrain_stage1(project: Project, dataset: str, run: str, view: str) -> Job:
 
 def pretrain_stage2(project: Project, dataset: str, run: str, pretraining: str) -> Job:
     """Return the job that trains the encoders of all views together."""
-    return _pretrain(
-        project, dataset, run, pretraining, project.config.encoded_views_of(dataset, in_training=True)
-    )
+    return _pretrain(project, dataset, run, pretraining, project.config.views_of(dataset).encoded_in_training)
 
 
 def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views: list[str]) -> Job:
@@ -144,7 +142,7 @@ def _initial_encoders_are_kept(
     """Return whether the encoders that stage 2 starts from stay as they are after a change of test videos."""
     if project.config.datasets[dataset].start_from:
         return True
-    views = project.config.encoded_views_of(dataset, in_training=True)
+    views = project.config.views_of(dataset).encoded_in_training
     start_run = project.paths.start_run(run, pretraining)
     if start_of(pretraining) == STAGE1:
         # Stage 1 reads the same changed table, so it is kept exactly if that is among its ignored inputs too.
@@ -159,9 +157,9 @@ def _initial_encoders_are_kept(
 
 def trainings_of(project: Project, dataset: str, encoders: Sequence[tuple[str, str]]) -> Iterator[Job]:
     """Yield the jobs that pretrain some encoders, those that these start from, and the distillation."""
-    if project.config.teacher_of_student(dataset):
+    if project.config.views_of(dataset).teacher_of_student:
         yield from (teach(project, dataset, run) for run in dict.fromkeys(run for run, _ in encoders))
-    views = project.config.encoded_views_of(dataset, in_training=True)
+    views = project.config.views_of(dataset).encoded_in_training
     for run, pretraining in with_starts(project.paths, dataset, encoders):
         if pretraining == STAGE1:
             yield from (pretrain_stage1(project, dataset, run, view) for view in views)
@@ -172,12 +170,12 @@ def trainings_of(project: Project, dataset: str, encoders: Sequence[tuple[str, s
 def target(project: Project, dataset: str) -> list[str]:
     """Return the files of ``pretrain_<dataset>``: the chosen pretraining's encoders for all splits."""
     paths = project.paths
-    views = project.config.encoded_views_of(dataset, in_training=True)
+    views = project.config.views_of(dataset).encoded_in_training
     chosen = project.config.recipe_of(dataset).evaluation.chosen
     check_training(project, dataset, [chosen])
     runs = dict.fromkeys(paths.run_for(dataset, chosen, split) for split in project.lists.splits(dataset))
     files = [path for run in runs for path in paths.encoders(dataset, run, chosen, views)]
-    if project.config.teacher_of_student(dataset):
+    if project.config.views_of(dataset).teacher_of_student:
         files += [paths.student(dataset, run) for run in runs]
     return files
 
@@ -191,10 +189,10 @@ def with_training_views(project: Project, dataset: str, encoders: Iterable[tuple
     config = project.config
     if not config.datasets[dataset].model_views or project.paths.given_encoders(dataset):
         return []
-    if not config.encoded_views_of(dataset):  # all encoders are read, to compare the model with, or none
+    if not config.views_of(dataset).encoded:  # all encoders are read, to compare the model with, or none
         return []
     source = config.trained_on(dataset)
-    views = config.encoded_views_of(source, in_training=True)
+    views = config.views_of(source).encoded_in_training
     files = []
     for run, pretraining in dict.fromkeys(encoders):
         if pretraining in PRESETS:

@@ -48,7 +48,7 @@ def model_views_setting(config: Config, dataset: str) -> Document:
 
 def check_has_encoders(config: Config, dataset: str, verb: str) -> None:
     """Raise ConfigError if a data set's model has only pretrained models, and so no encoder to ``verb``."""
-    if not config.encoded_views_of(dataset):
+    if not config.views_of(dataset).encoded:
         named = ", ".join(config.datasets[dataset].model_views)
         raise ConfigError(
             f"the model of {dataset} uses only {named}, so it has no encoder to {verb}",
@@ -66,7 +66,7 @@ def frozen_views(config: Config, dataset: str, pretraining: str, protocol: str =
     if not without_checkpoints(with_frozen_views):
         with_frozen_views.append(RANDOM)
     reads_features = PROTOCOLS[evaluation.kind(protocol)].reads != FRAMES
-    return config.frozen_views_of(dataset) if reads_features and pretraining in with_frozen_views else []
+    return config.views_of(dataset).frozen if reads_features and pretraining in with_frozen_views else []
 
 
 def joined_views(
@@ -76,12 +76,12 @@ def joined_views(
 
     A protocol that trains on frames has no frozen views.
     """
-    trained = config.encoded_views_of(dataset)
+    trained = config.views_of(dataset).encoded
     if ensemble == ENSEMBLE_UNTRAINED:
         # It shows what the encoders' pretraining adds, or in a model without encoders what distillation does.
-        return [view for view in config.classified_views_of(dataset) if trained or view not in TAUGHT_VIEWS]
+        return [view for view in config.views_of(dataset).classified if trained or view not in TAUGHT_VIEWS]
     frozen = frozen_views(config, dataset, pretraining, protocol)
-    published = [view for view in frozen if view in config.published_views_of(dataset)]
+    published = [view for view in frozen if view in config.views_of(dataset).published]
     return {
         ENSEMBLE: [*trained, *frozen],
         ENSEMBLE_TRAINED: trained,
@@ -95,15 +95,15 @@ def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) 
 
     A model of a single view has the row of an ensemble too, since its classifier is not that view's probe.
     """
-    if not config.has_all_views(dataset, pretraining):
-        return config.evaluated_views_of(dataset, pretraining)
+    if not config.views_of(dataset).row_has_all(pretraining):
+        return config.views_of(dataset).of_row(pretraining)
     ensembles: dict[tuple[str, ...], str] = {}
     for name in (ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED):
         ensembles.setdefault(tuple(joined_views(config, dataset, pretraining, name, protocol)), name)
     views = joined_views(config, dataset, pretraining, ENSEMBLE, protocol)
     rows = [*views, *(name for joined, name in ensembles.items() if len(joined) > 1)]
     evaluation = config.recipe_of(dataset).evaluation
-    has_one_view = len(config.classified_views_of(dataset)) == 1
+    has_one_view = len(config.views_of(dataset).classified) == 1
     if views and has_one_view and protocol == "linear" and evaluation.ensemble_views == "weighted":
         rows.append(ENSEMBLE)
     if pretraining == RANDOM and _has_untrained_ensemble(config, dataset, protocol):
@@ -116,8 +116,8 @@ def _has_untrained_ensemble(config: Config, dataset: str, protocol: str) -> bool
     evaluation = config.recipe_of(dataset).evaluation
     if evaluation.delivered == RANDOM or PROTOCOLS[evaluation.kind(protocol)].reads != FEATURES:
         return False
-    frozen = config.frozen_views_of(dataset)
-    is_trained_here = bool(config.encoded_views_of(dataset)) or not set(TAUGHT_VIEWS).isdisjoint(frozen)
+    frozen = config.views_of(dataset).frozen
+    is_trained_here = bool(config.views_of(dataset).encoded) or not set(TAUGHT_VIEWS).isdisjoint(frozen)
     return bool(frozen) and is_trained_here
 
 
@@ -127,10 +127,10 @@ def ablation_rows(config: Config, dataset: str, pretraining: str) -> list[str]:
     Frozen views would hide the differences between the pretrainings. All variants of a sweep name their
     ensemble alike.
     """
-    views = config.evaluated_views_of(dataset, pretraining)
-    if not config.has_all_views(dataset, pretraining):
+    views = config.views_of(dataset).of_row(pretraining)
+    if not config.views_of(dataset).row_has_all(pretraining):
         return views
-    ensemble = ENSEMBLE_TRAINED if config.frozen_views_of(config.original_of(dataset)) else ENSEMBLE
+    ensemble = ENSEMBLE_TRAINED if config.views_of(config.original_of(dataset)).frozen else ENSEMBLE
     return [*views, *([ensemble] if len(views) > 1 else [])]
 
 
@@ -166,7 +166,7 @@ def _multi_label_cells(paths: Paths, dataset: str, splits: Sequence[str]) -> lis
     if RANDOM in evaluation.pretrainings:
         if _has_untrained_ensemble(config, dataset, "linear"):
             ensembles[RANDOM] = ENSEMBLE_UNTRAINED
-        elif not config.frozen_views_of(dataset):
+        elif not config.views_of(dataset).frozen:
             ensembles[RANDOM] = ENSEMBLE
     return [
         Cell(paths.run_for(dataset, pretraining, split), pretraining, ensemble, "linear", split)
@@ -205,7 +205,7 @@ def setting_of(config: Config, dataset: str) -> Setting:
     source = config.trained_on(dataset)
     network = config.recipe_of(source).network.of("rgb")
     # The paper counts the views of pretraining, also where it tests rgb alone.
-    views = {*config.views_of(source), *config.encoded_views_of(source)}
+    views = {*config.views_of(source).of_video, *config.views_of(source).encoded}
     return Setting(
         kind=config.datasets[dataset].kind,
         pretrained_on=config.datasets[source].kind,

@@ -128,7 +128,7 @@ def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> 
     compared = any(ablation.dataset == config.original_of(dataset) for ablation in config.ablations.values())
     if of_model:
         keys["cheapest_views"] = evaluation.cheapest_views and (
-            not compared or bool(config.frozen_views_of(dataset))
+            not compared or bool(config.views_of(dataset).frozen)
         )
     return keys if evaluation.ensemble_views == "weighted" else {}
 
@@ -153,7 +153,7 @@ def teacher_features(
     """
     config = project.config
     paths = project.paths
-    views = config.teaching_views_of(dataset)
+    views = config.views_of(dataset).teaching
     videos = project.lists.videos(dataset) if views else []
     are_labelled = all(video.label for video in videos if video.splits.get(split) == TRAIN)
     if are_labelled and not (always or labels_key(config, dataset)):
@@ -297,7 +297,7 @@ def ensemble(
     sources = dict.fromkeys(views, (run, pretraining))
     if name == ENSEMBLE_UNTRAINED:  # the frozen views' results lie beside those of the trained encoders
         delivered = (paths.run_for(dataset, evaluation.delivered, split), evaluation.delivered)
-        sources |= dict.fromkeys(project.config.frozen_views_of(dataset), delivered)
+        sources |= dict.fromkeys(project.config.views_of(dataset).frozen, delivered)
     fusion: Document = {"ensemble": evaluation.weights_of(views)}
     teachers = {}
     multi_label = multi_label_key(project.config, dataset)
@@ -307,8 +307,8 @@ def ensemble(
         if evaluation.kind(protocol) == "linear":
             of_model = (name, pretraining) == (ENSEMBLE, evaluation.delivered)
             fusion |= classifier_keys(project.config, dataset, of_model=of_model)
-            if views == project.config.classified_views_of(dataset):  # the model, or its untrained baseline
-                is_compared = of_model and not project.config.encoded_views_of(dataset)
+            if views == project.config.views_of(dataset).classified:  # the model, or its untrained baseline
+                is_compared = of_model and not project.config.views_of(dataset).encoded
                 teachers = teacher_features(project, dataset, run, pretraining, split, always=is_compared)
         if evaluation.kind(protocol) in ("linear", "retrieval"):
             fusion |= head_keys(project.config, dataset, paths.seed_of(run))

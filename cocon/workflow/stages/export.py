@@ -19,12 +19,12 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
     section = config.datasets[dataset]
     source = config.trained_on(dataset)
     check_has_encoders(config, dataset, "export")
-    views = config.encoded_views_of(dataset)
+    views = config.views_of(dataset).encoded
     followed = config.recipe_of(source).clip.follows
     reads_shards = pretraining == RANDOM or (followed and followed not in views)
     evaluated = pretraining in config.recipe_of(dataset).evaluation.pretrainings and not section.pretrain_on
     settings = observed_settings(project, dataset)
-    if teachers := config.training_views_of(dataset):
+    if teachers := config.views_of(dataset).only_for_pretraining:
         settings["training_views"] = teachers
     return project.job(
         f"{paths.dataset(dataset)}/export/{pretraining}",

@@ -234,7 +234,7 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
         views = [view]
         depends = {"version": {view: 1}, **_model(source_of(config, dataset, view))}
     else:
-        has_one_network = ("pose", "mask") in passes(recipe, config.views_of(dataset))
+        has_one_network = ("pose", "mask") in passes(recipe, config.views_of(dataset).of_video)
         is_alone = view and not (has_one_network and view in ("pose", "mask"))
         views = [view] if is_alone else ["mask", "pose"]
         depends = {"version": {name: extraction_version(name, backend_of(recipe, name)) for name in views}}
@@ -279,8 +279,8 @@ def device_of(project: Project, dataset: str, view: str) -> str:
 def target(project: Project, dataset: str) -> list[str]:
     """Return the files of ``extract_<dataset>``: the shards of all views."""
     views = [
-        *project.config.encoded_views_of(dataset, in_training=True),
-        *project.config.published_views_of(dataset),
+        *project.config.views_of(dataset).encoded_in_training,
+        *project.config.views_of(dataset).published,
     ]
     return project.paths.shards_read(dataset, views)
 

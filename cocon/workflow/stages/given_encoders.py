@@ -37,8 +37,8 @@ def check_given(project: Project, dataset: str, pretrainings: Iterable[str]) -> 
         CheckpointError: a file is missing, holds something else, or has another network than the recipe.
     """
     config = project.config
-    compared = [view for view in config.teaching_views_of(dataset) if view_named(view).is_encoded]
-    views = config.encoded_views_of(dataset) or compared
+    compared = [view for view in config.views_of(dataset).teaching if view_named(view).is_encoded]
+    views = config.views_of(dataset).encoded or compared
     for pretraining in sorted(set(pretrainings) - {RANDOM}):
         for view in views:
             _check_file(project, dataset, pretraining, view)
@@ -59,7 +59,7 @@ def check_start(project: Project, dataset: str) -> None:
             f"{dataset} starts from {folder}, which is among its own results", "start from a copy"
         )
     network = project.config.recipe_of(dataset).network
-    views = project.config.encoded_views_of(dataset, in_training=True)
+    views = project.config.views_of(dataset).encoded_in_training
     _check_views_of_model(folder, views)
     for view in views:
         path = folder / f"{view}.safetensors"

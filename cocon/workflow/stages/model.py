@@ -44,7 +44,7 @@ def _finetuned_classifiers(project: Project, dataset: str) -> dict[str, str]:
     split = project.config.finetuned_splits(dataset, project.lists.splits(dataset))[0]
     run = paths.run_for(dataset, evaluation.delivered, split)
     files = {}
-    for view in project.config.encoded_views_of(dataset):
+    for view in project.config.views_of(dataset).encoded:
         cell = (run, evaluation.delivered, view, evaluation.model_protocol, split)
         files[view] = paths.classifier(dataset, *cell)
     return files
@@ -81,7 +81,7 @@ def model_job(
     evaluation = recipe.evaluation
     split = project.lists.splits(dataset)[0]
     pretraining = evaluation.delivered
-    trained = config.encoded_views_of(dataset)
+    trained = config.views_of(dataset).encoded
     run = paths.run_for(dataset, pretraining, split)
     views = joined_views(config, dataset, pretraining, protocol=evaluation.model_protocol)
     videos = project.lists.videos(dataset)
@@ -114,7 +114,7 @@ def model_job(
     if table := {key: dataset_keys[key] for key in table_keys if key in dataset_keys}:
         settings["table"] = table
     settings |= observed_settings(project, dataset)
-    if training_views := config.training_views_of(dataset):
+    if training_views := config.views_of(dataset).only_for_pretraining:
         settings["training_views"] = training_views
     recorded = fusion | {name: protocol_settings(section) for name, section in protocols.items()}
     recorded["teachers"] = sorted(teachers) or None

@@ -107,7 +107,9 @@ class SharedPaths(Paths):
         """Return the variant that has the data set's own views instead, if they include the swept ones."""
         original, changes = self.config.variants[dataset]
         other = variant_name(original, {key: value for key, value in changes.items() if key != SWEPT_VIEWS})
-        has_views = set(self.config.views_of(dataset)) <= set(self.config.views_of(original))
+        has_views = set(self.config.views_of(dataset).of_video) <= set(
+            self.config.views_of(original).of_video
+        )
         return other if has_views and other in self.config.datasets else dataset
 
     def owner(self, dataset: str, make_job: Callable[..., Job], *wildcards: str) -> str:

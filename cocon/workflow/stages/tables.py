@@ -74,7 +74,7 @@ def audit(project: Project, dataset: str) -> Job:
 
 def view_of_duplicates(project: Project, dataset: str) -> str:
     """Return the view in which clips are compared. Copies show best in rgb, even if the model lacks it."""
-    views = project.config.views_of(dataset) or project.config.encoded_views_of(dataset)
+    views = project.config.views_of(dataset).of_video or project.config.views_of(dataset).encoded
     return PHOTOGRAPH if PHOTOGRAPH in views else views[0]
 
 
@@ -196,7 +196,7 @@ def page(project: Project, dataset: str) -> Job:
     config = project.config
     paths = project.paths
     section = config.datasets[dataset]
-    views = config.encoded_views_of(dataset, in_training=True)
+    views = config.views_of(dataset).encoded_in_training
     untested = why_no_accuracy(section, project.lists.videos(dataset))  # so no row names a pretraining
     # With `pretrain_on`, the encoders are built and trained by the recipe of that data set.
     trained_by = config.recipe_of(config.trained_on(dataset))
@@ -226,7 +226,11 @@ def page(project: Project, dataset: str) -> Job:
         else None,
         encoders=paths.trainings(dataset),
         shard_count=config.shard_count(dataset),
-        settings={**settings, "device": config.device, "training_views": config.training_views_of(dataset)},
+        settings={
+            **settings,
+            "device": config.device,
+            "training_views": config.views_of(dataset).only_for_pretraining,
+        },
     )
 
 

@@ -182,7 +182,7 @@ def is_extraction_forced(project: Project, dataset: str, views: Iterable[str], i
     """Return whether the command line forces any shard of some views of a data set."""
     config = project.config
     owner = config.owner_of_shards(dataset)
-    passes = extraction.passes(config.recipe_of(owner), config.views_of(owner))
+    passes = extraction.passes(config.recipe_of(owner), config.views_of(owner).of_video)
     for view in views:
         extracted_together = next((together for together in passes if view in together), (view,))
         rule = "extract_persons" if len(extracted_together) > 1 else "extract"

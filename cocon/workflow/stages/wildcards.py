@@ -19,7 +19,7 @@ def any_of(names: Iterable[str]) -> str:
 
 def published_views(config: Config) -> list[str]:
     """Return the views of the pretrained models of all data sets."""
-    return sorted({view for name in config.datasets for view in config.published_views_of(name)})
+    return sorted({view for name in config.datasets for view in config.views_of(name).published})
 
 
 def checkpoints(config: Config) -> list[str]:
@@ -41,7 +41,7 @@ def observed_views(config: Config) -> list[str]:
     """Return the views that can be computed from second videos, tracks and sensors."""
     views = set()
     for dataset in config.datasets:
-        views.update(config.observed_views_of(dataset, in_training=True))
+        views.update(config.views_of(dataset).observed_in_training)
         views.update(name + SWAY for name in config.observed_of(dataset))
     return sorted(views)
 
@@ -86,7 +86,7 @@ def extracting_persons_in_one_pass(config: Config) -> list[str]:
     return [
         name
         for name in config.datasets
-        if ("pose", "mask") in passes(config.recipe_of(name), config.views_of(name))
+        if ("pose", "mask") in passes(config.recipe_of(name), config.views_of(name).of_video)
     ]
 
 

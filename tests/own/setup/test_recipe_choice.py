@@ -87,7 +87,7 @@ def test_the_subject_alone_chooses_the_views(
     for _ in range(2):  # the second time with stored frames
         start_project(load_settings(), "x", videos, settings, print, **options)
         config = load_config(PROGRAM / "config.yaml", settings)
-        name, views = config.datasets["x"].recipe, " ".join(config.views_of("x")[2:])
+        name, views = config.datasets["x"].recipe, " ".join(config.views_of("x").of_video[2:])
         recipe = config.recipe_of("x")
         assert (name, views, recipe.clip.framing, recipe.evaluation.motion) == chosen
         has_whole = table == QUICK and recipe.clip.framing == "persons"

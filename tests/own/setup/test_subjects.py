@@ -61,7 +61,7 @@ def test_an_animal_gets_crops_by_motion_and_no_person_network(animal: Path) -> N
     section = {"kind": "folder", "recipe": "small", "shards": 1, "videos": str(animal.parent)}
     config = configured(**merged({"datasets": {"x": section}}, settings))
     extraction = config.recipe_of("x").extraction
-    assert (config.views_of("x"), config.frozen_views_of("x")) == (["rgb", "flow", "mask"], [])
+    assert (config.views_of("x").of_video, config.views_of("x").frozen) == (["rgb", "flow", "mask"], [])
     assert Paths(config).views_read("x", ["rgb"]) == ["rgb", "mask"]
     assert (extraction.mask.backend, extraction.rgb.short_side) == ("motion", 180)
 
@@ -126,7 +126,10 @@ def test_the_decision_is_written_into_the_settings(animal: Path, tmp_path: Path)
     file = tmp_path / "x.yaml"
     start_project(configured(), "x", animal.parent, file, print, published_models=(), subjects="other")
     config = load_config(PROGRAM / "config.yaml", file)
-    assert (config.views_of("x"), config.recipe_of("x").clip.follows) == (["rgb", "flow", "mask"], "mask")
+    assert (config.views_of("x").of_video, config.recipe_of("x").clip.follows) == (
+        ["rgb", "flow", "mask"],
+        "mask",
+    )
 
 
 def test_the_large_recipe_frames_only_persons(animal: Path) -> None:

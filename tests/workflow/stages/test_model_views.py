@@ -215,8 +215,8 @@ def test_a_model_of_mobilenet_keeps_the_encoders_and_is_compared_with_them() -> 
 )
 def test_poses_teach_the_student_or_else_masks(views: list[str], teacher: str) -> None:
     config = demo_with({}, views=views, model_views=["mobilenet"])
-    assert config.teacher_of_student("demo") == teacher
-    assert ("mobilenet.parts" in config.frozen_views_of("demo")) == bool(teacher)
+    assert config.views_of("demo").teacher_of_student == teacher
+    assert ("mobilenet.parts" in config.views_of("demo").frozen) == bool(teacher)
 
 
 def test_with_borrowed_encoders_the_student_learns_from_videos_that_no_split_tests() -> None:

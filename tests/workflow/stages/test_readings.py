@@ -102,7 +102,7 @@ def test_precomputed_masks_are_a_view_and_their_change_repeats_only_it():
     write_series(Path("masks/a"), "", [1] * 6)
     project = project_with(**keys)
     config = project.config
-    assert extraction.passes(config.recipe_of("clips"), config.views_of("clips")) == [
+    assert extraction.passes(config.recipe_of("clips"), config.views_of("clips").of_video) == [
         ("rgb",),
         ("mask",),
         ("pose",),
