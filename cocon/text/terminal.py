@@ -100,4 +100,4 @@ def size_in_words(size: float) -> str:
 
 def escaped_markdown(text: str) -> str:
     """Return :func:`printable` text, escaped so that Markdown shows it as it is."""
-    return re.sub(r"([\\`*_\[\]<>|&#])", r"\\\1", printable(text))
+    return re.sub(r"([\\`*_\[\]<>|&#~$])", r"\\\1", printable(text))

@@ -3,7 +3,7 @@ from pathlib import Path
 
 import pytest
 
-from cocon.text.terminal import duration, printable, say
+from cocon.text.terminal import duration, escaped_markdown, printable, say
 
 
 @pytest.mark.parametrize(
@@ -42,3 +42,7 @@ def test_line_ends_of_a_message_stay(capsys: pytest.CaptureFixture[str]) -> None
 )
 def test_durations(seconds: float, text: str) -> None:
     assert duration(seconds) == text
+
+
+def test_markdown_neither_strikes_through_nor_makes_a_formula() -> None:
+    assert escaped_markdown("0~2 s, 3~5 s, $5-$10") == r"0\~2 s, 3\~5 s, \$5-\$10"
