@@ -15,8 +15,11 @@ from cocon.files.checked import in_short, read_object, reading
 from cocon.files.file_managers import entries_of
 from cocon.files.folders import check_foreign_folders
 from cocon.registry.plugins import load_plugins
+from cocon.text.terminal import size_in_words
 
 SchemaT = TypeVar("SchemaT", bound=BaseModel)
+#: In bytes. Ours have a few MB at most, and parsing takes several times a file's size in memory.
+_LARGEST_DESCRIPTION = 200_000_000
 
 
 @dataclass(frozen=True)
@@ -48,6 +51,9 @@ class FolderFormat:
         if not path.is_file():
             fault = f"it has no {self.file}" if folder.is_dir() else "there is no such folder"
             raise CheckpointError(f"{folder} is not {what}: {fault}", self.origin)
+        if path.stat().st_size > _LARGEST_DESCRIPTION:
+            size = size_in_words(path.stat().st_size)
+            raise CheckpointError(f"{path} has {size}, which is too large for {what}", self.again)
         with reading(path, f"readable {self.noun}", CheckpointError, missing=self.again, damaged=self.again):
             document = read_object(path)
         version = document.get("version")

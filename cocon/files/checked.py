@@ -9,6 +9,7 @@ import functools
 import hashlib
 import json
 import math
+import zipfile
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
@@ -157,6 +158,14 @@ def read_npz(path: Path) -> dict[str, np.ndarray]:
     if CHECKSUM in arrays and str(arrays[CHECKSUM]) != checksum_of_arrays(arrays):
         raise ValueError("its checksum is wrong")
     return arrays
+
+
+def check_zip_sums(path: Path) -> None:
+    """Raise BadZipFile for a corrupted file of ``torch.save``; torch reads a changed byte as a weight."""
+    with zipfile.ZipFile(path) as file:
+        has_sums = any(member.CRC for member in file.infolist())  # torch can be told to leave them out
+        if has_sums and (damaged := file.testzip()):
+            raise zipfile.BadZipFile(f"the checksum of {damaged} is wrong")
 
 
 def check_finite(what: str, ids: Sequence[str], values_ND: np.ndarray, hint: str) -> None:

@@ -6,6 +6,7 @@ the repositories TengdaHan/DPC, TengdaHan/MemDPC and nishantrai18/cocon on GitHu
 
 import argparse
 import pickle
+import zipfile
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -19,7 +20,7 @@ from torch import Tensor
 from cocon.config.schema import Network
 from cocon.config.schema.checkpoints import Checkpoint
 from cocon.errors import CheckpointError
-from cocon.files.checked import reading
+from cocon.files.checked import check_zip_sums, reading
 from cocon.models.foreign import Conventions, ForeignEncoder
 from cocon.models.network import ViewNetwork
 from cocon.models.published import KINETICS_MEAN, KINETICS_STD
@@ -86,7 +87,7 @@ def load_foreign(checkpoint: Checkpoint, view: str) -> ForeignNetwork:
 
     Raises:
         CheckpointError: it cannot be read without running code, is of another network or view, or has tensors
-            that are missing, left over, of another shape or not finite.
+            that are missing, left over, of another shape, not finite or all zero.
     """
     path = checkpoint.file
     tensors, mode = _read(path)
@@ -109,6 +110,9 @@ def load_foreign(checkpoint: Checkpoint, view: str) -> ForeignNetwork:
             f"{path} is not the {settings.title} of {source}; {error}", _SUPPORTED
         ) from error
     check_weights(str(path), kept)
+    # Safetensors has no checksum, but an interrupted download leaves zeros, which no training does.
+    if empty := [name for name, tensor in kept.items() if tensor.ndim > 1 and not tensor.any()]:
+        raise CheckpointError(f"{path} is damaged: all weights of {empty[0]} are zero", "get it again")
     return ForeignNetwork(network, source, len(kept) < len(tensors), has_statistics)
 
 
@@ -138,12 +142,15 @@ def _without_common_prefix(tensors: dict[str, Tensor]) -> dict[str, Tensor]:
 def _unpickled(path: Path) -> Any:
     try:
         with torch.serialization.safe_globals(_PLAIN_DATA):
-            return torch.load(path, map_location="cpu", weights_only=True)
+            content = torch.load(path, map_location="cpu", weights_only=True)
     except pickle.UnpicklingError as error:
         raise CheckpointError(
             f"{path} is not a checkpoint of tensors and plain data, and no code of a file is run",
             "check its download; if it holds a whole model, let its authors' code save model.state_dict()",
         ) from error
+    if zipfile.is_zipfile(path):  # torch before 1.6 wrote another format
+        check_zip_sums(path)
+    return content
 
 
 def _source_of(path: Path, tensors: Mapping[str, Tensor], mode: str, view: str) -> str:

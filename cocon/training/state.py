@@ -5,7 +5,6 @@ import logging
 import math
 import shutil
 import time
-import zipfile
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from pathlib import Path
@@ -17,7 +16,7 @@ import torch
 from cocon.config.keys_read import differences
 from cocon.errors import CheckpointError, CoConError
 from cocon.files import atomic_path, file_lock, fingerprint
-from cocon.files.checked import as_type, reading
+from cocon.files.checked import as_type, check_zip_sums, reading
 from cocon.migrations.networks import UNDESCRIBED, upgraded_description
 from cocon.system import copy_file
 from cocon.text.terminal import printable
@@ -141,7 +140,7 @@ class RunState:
         if Path(path).parent == self.folder:
             hint = f"delete the folder {self.folder} to start this run from the beginning"
         with reading(path, "", CheckpointError, missing=hint, damaged=hint):
-            _check_sums(path)
+            check_zip_sums(path)
             stored = torch.load(path, map_location="cpu", weights_only=True)
             if as_type(dict[str, Any], stored)["version"] != _VERSION:
                 raise CheckpointError(f"{path} was written by another version of this program", hint)
@@ -287,13 +286,6 @@ class RunState:
         document = {"version": _VERSION, "description": self.description, "provenance": provenance()}
         with atomic_path(path) as temporary:
             torch.save(document | {"code": self.code, "content": dict(content)}, temporary)
-
-
-def _check_sums(path: Path) -> None:
-    """Refuse a corrupted file; torch.load would read a changed byte as a weight."""
-    with zipfile.ZipFile(path) as file:
-        if damaged := file.testzip():
-            raise zipfile.BadZipFile(f"the checksum of {damaged} is wrong")
 
 
 def _remove_if_empty(folder: Path) -> None:

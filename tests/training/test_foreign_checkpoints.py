@@ -128,6 +128,20 @@ def test_other_files_are_refused(tmp_path: Path, content: Any, view: str, messag
         load_foreign(saved(tmp_path, content), view)
 
 
+@pytest.mark.parametrize(
+    ("name", "fault"), [("a.pth", "checksum of .* is wrong"), ("a.safetensors", "are zero")]
+)
+def test_a_download_with_a_hole_is_refused(tmp_path: Path, name: str, fault: str) -> None:
+    path = tmp_path / name
+    (torch.save if path.suffix == ".pth" else save_file)(of_torchvision("mc3_18"), path)
+    size = path.stat().st_size
+    with path.open("r+b") as file:
+        file.seek(size // 2)
+        file.write(bytes(4096 if path.suffix == ".pth" else size - size // 2))
+    with pytest.raises(CheckpointError, match=fault):
+        load_foreign(Checkpoint(file=path), "rgb")
+
+
 def test_a_normalisation_needs_all_channels(tmp_path: Path) -> None:
     with pytest.raises(CheckpointError, match="each of its 3 channels"):
         load_foreign(saved(tmp_path, named("stem.0.weight"), mean=[0.5]), "rgb")
