@@ -1,12 +1,11 @@
 """The gate between the scores of test clips and every figure: it keeps out the clips that were seen.
 
-A protocol scores all test clips. Tables, intervals, comparisons and reports read these scores only through a
-:class:`ScoreFile`, so they all leave out the same clips. :mod:`cocon.own.split.seen` tells which.
+A protocol scores all test clips, and its file of metrics says so. Tables, intervals, comparisons and reports
+read these scores only through a :class:`ScoreFile`, so they all leave out the same clips.
+:mod:`cocon.own.split.seen` tells which.
 """
 
-import os
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import groupby
 from pathlib import Path
@@ -16,11 +15,10 @@ import numpy as np
 
 from cocon.datasets.labelled_split import Split
 from cocon.datasets.manifest import Video, in_order
-from cocon.errors import CoConError, ConfigError, DatasetError
+from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.intervals import interval_of
 from cocon.evaluation.metrics import Result, Tradeoff, mean_class_accuracy
 from cocon.evaluation.scores import answers_of_rival, groups_of, hits_in, read_scores
-from cocon.files import write_json
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
 
@@ -119,15 +117,10 @@ class Gate:
     def results(self, stored: Mapping[Path, Result]) -> dict[Path, Result]:
         """Return the rows in some files of metrics as they count, without those of which nothing is left.
 
-        A file that counts other clips gets its new row, so that it does not contradict the tables.
-
         Raises:
             DatasetError: scores that are needed for that are missing or damaged.
         """
         rows = {path: self.scores(path, row.task.split).result(row) for path, row in stored.items()}
-        for path, row in rows.items():
-            if row and row.left_out and row.row() != stored[path].row():
-                _correct(path, row)
         return {path: row for path, row in rows.items() if row}
 
     def split(self, split: Split) -> Split:
@@ -155,14 +148,6 @@ class Gate:
             f"Left out of all figures: {counted(len(clips), 'test clip')} that the training has seen, "
             f"if only as a copy or in a shared file: {printable(listed(clips, 3))}."
         )
-
-
-def _correct(path: Path, row: Result) -> None:
-    """Replace a file of metrics. It keeps its time, since whatever reads it passes the gate again."""
-    with suppress(CoConError, OSError):  # results may be read-only
-        state = path.stat()
-        write_json(path, row.row())
-        os.utime(path, ns=(state.st_atime_ns, state.st_mtime_ns))
 
 
 def row_numbers(ids: Collection[str], manifest: Sequence[Video]) -> str:

@@ -16,6 +16,11 @@ from cocon.evaluation.metrics import Result, Task, Tradeoff, mean_class_accuracy
 from cocon.files import atomic_path, write_json
 from cocon.files.checked import CHECKSUM, as_type, check_finite, checksum_of_arrays, read_npz, reading
 
+#: A file of metrics says why a table may have other figures; see :mod:`cocon.evaluation.gate`.
+OF_ALL_CLIPS = (
+    "These figures count every test clip, also any that the training has seen. Report those of summary.json "
+    "or of an ablation's table, which leave out such clips of your own."
+)
 _DIVERGED = "the training diverged, or the encoder is damaged: look at its loss, and lower the learning rate"
 
 #: The arrays that every file of scores has.
@@ -166,7 +171,7 @@ def write_result(
         groups=interval.groups,
     )
     _save(output.with_suffix(".npz"), scores, groups, result.tradeoffs)
-    write_json(output, result.row())
+    write_json(output, {**result.row(), "note": OF_ALL_CLIPS})
     return result
 
 

@@ -20,7 +20,7 @@ from cocon.evaluation import linear
 from cocon.evaluation.classifier import class_probabilities, load_classifier, window_probabilities
 from cocon.evaluation.finetune import ClassifierTrainer, FinetuneJob, finetune
 from cocon.evaluation.metrics import Task
-from cocon.evaluation.scores import ClassScores
+from cocon.evaluation.scores import OF_ALL_CLIPS, ClassScores
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.features.clips.encode import encode_videos
 from cocon.files import read_json
@@ -64,7 +64,7 @@ def test_learns_what_can_be_seen_and_tells_how(striped: Path) -> None:
     job = replace(job, settings=job.settings.model_copy(update={"clip": clip}))
     result = finetune(job, CPU)
     assert (result.top1, result.n, result.coverage) == (1.0, 5, pytest.approx(5 / 6))
-    assert read_json(job.output) == result.row()
+    assert read_json(job.output) == result.row() | {"note": OF_ALL_CLIPS}
     assert result.task == Task("demo", "random", "mask", "finetune", "1", 3)
     np.testing.assert_allclose(_probabilities(job).sum(1), 1, rtol=1e-5)
     rows = read_log(striped / "out" / "finetune_split1.log.jsonl")

@@ -13,6 +13,7 @@ from cocon.errors import ConfigError
 from cocon.evaluation.gate import Gate, row_numbers
 from cocon.evaluation.metrics import Task, Tradeoff
 from cocon.evaluation.scores import ClassScores, NeighbourScores, Scores, write_result
+from cocon.evaluation.summary import read_results
 from tests.evaluation.conftest import run
 
 VIDEOS = [
@@ -91,20 +92,24 @@ def test_tables_are_those_of_the_other_clips(
     assert "left_out" in (tmp_path / "all/table.csv").read_text()
 
 
-def test_the_files_of_rows_agree_with_the_table_whatever_was_left_out_before(tmp_path: Path) -> None:
+def test_a_table_changes_no_file_of_metrics_and_these_say_what_they_count(tmp_path: Path) -> None:
     files = write_scores(tmp_path, VIDEOS)
-    times = [file.stat().st_mtime_ns for file in files]
+    before = [file.read_bytes() for file in files]
+    rows = table("summary", files, "--leave-out", json.dumps({"1": row_numbers(SEEN, VIDEOS)}))["rows"]
+    assert {(row["n"], "note" in row) for row in rows} == {(15, False)}
+    assert [file.read_bytes() for file in files] == before
+    for stored in map(json.loads, before):
+        assert stored["n"] == 20
+        assert "count every test clip" in stored["note"]
+
+
+def test_a_file_of_metrics_that_has_left_out_other_clips_is_scored_again(tmp_path: Path) -> None:
+    """The summary of 0.20.0 has rewritten these files."""
+    files = write_scores(tmp_path, VIDEOS)
     whole = table("summary", files)["rows"]
-    for seen in (SEEN, {"03", "04", "05", "06", "08"}):
-        options = "--leave-out", json.dumps({"1": row_numbers(seen, VIDEOS)})
-        rows = table("summary", files, *options)["rows"]
-        assert rows == table("summary", write_scores(tmp_path / min(seen), VIDEOS), *options)["rows"]
-        stored = [json.loads(file.read_text()) for file in files]
-        assert sorted((row["top1"], row["n"], row["left_out"]) for row in stored) == sorted(
-            (row["top1"], 15, 5) for row in rows
-        )
+    for path, row in Gate({"1": SEEN}).results(read_results(files)).items():
+        path.write_text(json.dumps(row.row()))
     assert table("summary", files)["rows"] == whole
-    assert [file.stat().st_mtime_ns for file in files] == times
 
 
 def test_an_ablation_averages_seen_splits_only_by_the_papers_convention(tmp_path: Path) -> None:

@@ -7,7 +7,7 @@ from cocon.config.schema import Linear
 from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import Video
 from cocon.evaluation import linear
-from cocon.evaluation.scores import ClassScores, write_result
+from cocon.evaluation.scores import OF_ALL_CLIPS, ClassScores, write_result
 from cocon.features.clips.table import Features
 from cocon.files import read_json
 from tests.evaluation.conftest import TASK, make_features, make_videos, run
@@ -61,7 +61,7 @@ def test_missing_videos_lower_the_coverage_not_the_accuracy(tmp_path: Path) -> N
     scores = probe(make_features(present, APART_CD, 0.3))
     result = write_result(scores, tmp_path / "linear_split1.json", groups={})
     assert (result.top1, result.n, result.coverage, result.chance) == (1.0, 9, 0.75, 1 / 3)
-    assert read_json(tmp_path / "linear_split1.json") == result.row()
+    assert read_json(tmp_path / "linear_split1.json") == result.row() | {"note": OF_ALL_CLIPS}
 
 
 def test_class_without_training_video_counts_as_wrong() -> None:
