@@ -9,8 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from cocon.config import flat, merged, nested
-from cocon.config.defaults import has_new_defaults
-from cocon.config.keys_read import Document, defaults_of
+from cocon.config.keys_read import Document
 from cocon.config.schema import Config
 from cocon.migrations import former_defaults
 from cocon.migrations.correction import StoredResult, number
@@ -18,7 +17,6 @@ from cocon.migrations.defaults import corrected_up_to
 from cocon.migrations.first_records import first_records
 from cocon.migrations.readers_records import upgraded_record
 from cocon.versions import __version__
-from cocon.workflow.jobs import Job
 from cocon.workflow.records.store import FOLDER, Records, read
 
 _FIRST_WITH_RECORDS = (0, 3, 0)
@@ -52,27 +50,6 @@ def upgrade(config: Config, records: Records, dataset: str) -> None:
     for name, record in upgraded.items():
         if record != stored.get(name):
             records.adopt(f"{dataset}/{name}", record)
-
-
-def values_of_lost_files(config: Config, records: Records, job: Job) -> Document:
-    """Return the values of a job's record that neither the user's settings nor its defaults give today.
-
-    Up to 0.19.0, no run noted its ``--configfile``. So until a project is upgraded, only these values show
-    that one is missing.
-    """
-    release = corrected_up_to(config.results / job.dataset) if job.dataset in config.datasets else None
-    if release is None or number(release) > (0, 19, 0) or has_new_defaults(job.dataset) or records.fault(job):
-        return {}
-    recorded = flat(records.settings(job))
-    today = flat(job.depends)
-    keys = recorded.keys() & today.keys() & defaults_of(config.recipe_of(job.dataset)).keys()
-    for dataset in (job.dataset, config.datasets[job.dataset].based_on or job.dataset):
-        keys -= config.users_values(config.datasets[dataset].recipe).keys()
-    if config.datasets[job.dataset].model_views:  # they decide what the crops can follow
-        keys.discard("clip.framing")
-    # The schedules of two fine-tunings were wrong, and are corrected by their defaults.
-    keys = {key for key in keys if not key.endswith(".milestones")}
-    return {key: recorded[key] for key in sorted(keys) if recorded[key] != today[key]}
 
 
 def _result_of(record: Path, folder: Path) -> str:

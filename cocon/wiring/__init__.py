@@ -3,7 +3,7 @@
 Begin at ``session``, the life cycle of a run. ``bindings`` turns functions into the inputs, parameters and
 resources of rules, ``reruns`` decides which jobs are repeated, ``finished`` keeps their former results
 meanwhile, ``metadata`` stores what later runs know the files by, and ``repairs`` deals with damaged ones.
-``forgotten_settings`` stops a command that lacks the settings of an earlier one.
+``replacements`` stops a run that would replace costly results unasked, as with ``forgotten_settings``.
 ``own_folders`` follows a user's changing folder, and has no effect on a public data set.
 These modules read Snakemake's objects; they change its internals only through :mod:`cocon.wiring.patches`.
 """

@@ -1,43 +1,45 @@
-"""Stops a run that would replace an extraction or a training because it lacks settings of an earlier command.
+"""Notes which settings a command gave, and finds the results for which a later command lacks some.
 
-``<results>/<data set>/.given_settings.json`` notes, for each such result, the ``--configfile`` and the
-``--config`` of the last run that has needed it. The options of ``cocon run`` that no file keeps arrive as
-``--config``. A run that lacks some of these describes its jobs a second time, with them, and so knows whether
-they are the cause of a rerun. A file that was deleted or renamed is not asked for.
+``<results>/<data set>/.given_settings.json`` notes, for each extraction and training, the ``--configfile``
+and the ``--config`` of the last run that has needed it. The options of ``cocon run`` that no file keeps
+arrive as ``--config``. A run that lacks some of these describes its jobs a second time, with them, and so
+knows whether they are the cause of a rerun. A file that was deleted or renamed is not asked for, but one that
+was moved into a subfolder is. Of a result without a note, only the values in its record can tell.
 
-Settings that change only evaluations or ``jobs`` may be left out at any time, and a key of ``--config`` may
-be given another value. A dry run says that the run would stop.
+Settings that change only evaluations or ``jobs`` may be left out at any time, a key of ``--config`` may
+be given another value, and a key of a file may be given one in another place.
 
 The message also names the kept ``settings.yaml`` of the earlier run, which ``--configfile`` takes instead.
 That file repeats its run with the table as it was then, unless ``--table`` names an edited one.
 """
 
+import glob
 import json
 import logging
 import os
 import shlex
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass
-from functools import cache
+from dataclasses import asdict, dataclass, replace
+from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any
 
-from snakemake.logging import logger
+import yaml
 
 from cocon.config import flat, merged
-from cocon.config.advised_commands import CALLED_BY_FIT, OPTIONS_OF_KEYS
+from cocon.config.advised_commands import OPTIONS_OF_KEYS
+from cocon.config.defaults import FILE as DEFAULTS_FILE
+from cocon.config.defaults import has_new_defaults
+from cocon.config.keys_read import defaults_of
+from cocon.config.load import first_file
 from cocon.config.schema import FolderDataset
 from cocon.config.sweeps import add_variants
-from cocon.config.under_snakemake import different
+from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import CoConError, ConfigError, OutputError
-from cocon.files import write_text
-from cocon.migrations.projects import values_of_lost_files
-from cocon.shards.writer import work_folder
-from cocon.text.terminal import printable
+from cocon.files import fingerprint, write_text
 from cocon.text.words import listed
-from cocon.wiring.request import Request
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import given_files, settings_with
 from cocon.workflow.jobs import Job
@@ -53,72 +55,66 @@ _CONFIG = "--config"
 
 @dataclass(frozen=True)
 class _Command:
-    """What a command gives after ``--configfile``, and the document of its ``--config``."""
+    """The settings that a command gives.
+
+    Attributes:
+        files: those after ``--configfile``.
+        changes: the document of its ``--config``.
+        overridden: fingerprints of the entries that a later file or ``--config`` overrides; None if unknown.
+    """
 
     files: list[str]
     changes: dict[str, Any]
+    overridden: list[str] | None = None
 
 
 class ForgottenSettings:
     """The given settings of a ``project``'s results, in one run of Snakemake's ``workflow``."""
 
-    def __init__(self, workflow: Any, project: Project, reruns: Reruns, request: Request) -> None:
+    def __init__(self, workflow: Any, project: Project, reruns: Reruns) -> None:
         self._workflow = workflow
         self._project = project
         self._reruns = reruns
-        self._request = request
-        files = [_as_stored(file) for file in given_files(workflow)]
-        self._given = _Command(files, different(workflow.config_settings.config or {}, {}))
         self._stored_at_start = cache(self._stored)
         self._project_with = cache(self._new_project)
+        self._new_place_of = cache(partial(_new_place_of, results=project.config.results))
+        self._new_values = cache(self._find_new_values)
 
-    def check(self) -> None:
-        """Refuse a plan that replaces costly results for the lack of settings. A dry run only says so.
+    @cached_property
+    def _documents(self) -> list[dict[str, Any]]:
+        """The content of ``config.yaml``, of each given file and of ``--config``."""
+        files = map(as_snakemake_reads, [first_file(), *given_files(self._workflow)])
+        return [different(keys or {}, {}) for keys in (*files, self._workflow.config_settings.config)]
 
-        Forcing one of the first of these results shows that they were left out on purpose.
-        """
-        if not self._request.is_run or self._workflow.touch:
-            return
-        if os.environ.get(CALLED_BY_FIT):  # its arguments are all its settings, and it takes no files
-            return
-        dag = self._workflow.dag
-        for dataset_nodes in self._replacing_nodes().values():
-            forgotten: dict[Any, tuple[Job, list[str]]] = {}
-            lost_values: dict[str, Any] = {}
-            for node, job in dataset_nodes:
-                if causes := self._causes(node, self._former_command(job)):
-                    forgotten[node] = job, causes
-                elif values := values_of_lost_files(self._project.config, self._project.records, job):
-                    forgotten[node] = job, []
-                    lost_values |= values
-            first = [node for node in forgotten if self._follows_none_of(node, forgotten)]
-            if not first or any(map(self._reruns.is_node_forced, first)):
-                continue
-            node = min(first, key=lambda node: forgotten[node][0].results)
-            job, _ = forgotten[node]
-            # The rule would also repeat those of its results that these settings do not change.
-            is_whole_rule = all(other in forgotten for other in dag.jobs if other.rule is node.rule)
-            to_force = node.rule.name if is_whole_rule else self._output_of(node)
-            if lost_values:
-                error = _error_without_names(job, lost_values, to_force)
-            else:
-                error = self._error(forgotten.values(), self._former_command(job), to_force)
-            if self._request.is_real_run:
-                raise error
-            logger.warning(printable(f"A run would stop: {error}", keep="\n"))
+    @cached_property
+    def _given(self) -> _Command:
+        files = [_as_stored(file) for file in given_files(self._workflow)]
+        final = flat(merged(*self._documents))
+        entries = (entry for document in self._documents for entry in flat(document).items())
+        overridden = {_fingerprint_of(key, value) for key, value in entries if final.get(key) != value}
+        return _Command(files, self._documents[-1], sorted(overridden))
+
+    def lacking(self, replaced: Mapping[Any, Job]) -> dict[Any, Job]:
+        """Return those of some nodes, with their jobs, that the command lacks settings for."""
+        return {node: job for node, job in replaced.items() if self._causes(node, job) or self._lost(job)}
+
+    def has_same_sources(self, job: Job) -> bool:
+        """Return whether a job's last run had the same files and the same keys of ``--config`` as this."""
+        former = self._former_command(job)
+        has_same_keys = flat(former.changes).keys() == flat(self._given.changes).keys()
+        return self._is_noted(job) and has_same_keys and set(former.files) == set(self._given.files)
 
     def save(self, datasets: Collection[str]) -> None:
         """Note the given settings for the costly results of the plan, which are up to date or about to be."""
         names_by_dataset = defaultdict(set)
         dag = self._workflow.dag
-        for node, job in self._costly(dag.jobs):
+        for node, job in self._reruns.with_costly_jobs(dag.jobs):
             stays_outdated = not dag.needrun(node) and self._project.records.reasons(job)  # as with --until
             if job.dataset in datasets and not stays_outdated:
                 names_by_dataset[job.dataset].add(_name_of(job))
         for dataset, names in names_by_dataset.items():
             stored = self._stored(dataset)
             updated = stored | dict.fromkeys(names, self._given)
-            updated = {name: given for name, given in updated.items() if given.files or given.changes}
             if updated != stored:
                 document = {name: asdict(updated[name]) for name in sorted(updated)}
                 with suppress(OSError, OutputError):  # read-only results cannot be replaced either
@@ -133,35 +129,51 @@ class ForgottenSettings:
         for name, entry in read(self._file_of(dataset)).items():
             match entry:
                 case {"files": list(files), "changes": dict(changes)}:
-                    commands[name] = _Command(list(map(str, files)), changes)
+                    commands[name] = _Command(
+                        list(map(str, files)), changes, _as_list(entry.get("overridden"))
+                    )
         return commands
 
-    def _costly(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
-        """Yield the extractions and the trainings among some nodes, each with its job."""
-        for node, job in self._reruns.with_jobs(nodes):
-            if job.is_costly:
-                yield node, job
-
-    def _replacing_nodes(self) -> dict[str, list[tuple[Any, Job]]]:
-        """Return, by data set, the costly jobs whose record is out of date, or whose shard is half done."""
-        records = self._project.records
-        nodes = defaultdict(list)
-        for node, job in self._costly(self._workflow.dag.needrun_jobs()):
-            if records.settings(job):
-                replaces = bool(records.reasons(job))
-            else:
-                replaces = not job.is_training and work_folder(records.root / job.results[0]).exists()
-            if replaces:
-                nodes[job.dataset].append((node, job))
-        return nodes
+    def _is_noted(self, job: Job) -> bool:
+        return _name_of(job) in self._stored_at_start(job.dataset)
 
     def _former_command(self, job: Job) -> _Command:
         """Return the settings of a job's last run. A new file stands for one of its name, as in a copy."""
         stored = self._stored_at_start(job.dataset).get(_name_of(job), _Command([], {}))
         given = self._given.files
         new = {Path(file).name: file for file in given if file not in stored.files}
-        files = [file if file in given else new.get(Path(file).name, file) for file in stored.files]
-        return _Command(files, stored.changes)
+        files = [
+            file if file in given else new.get(Path(file).name) or self._new_place_of(file)
+            for file in stored.files
+        ]
+        return replace(stored, files=files)
+
+    def _lost(self, job: Job) -> dict[str, Any]:
+        """Return the values in the record of a result without a note that no setting gives today."""
+        config = self._project.config
+        records = self._project.records
+        if self._is_noted(job) or has_new_defaults(job.dataset) or records.fault(job):
+            return {}
+        changes = records.changes(job)
+        keys = changes.keys() & flat(job.depends).keys() & defaults_of(config.recipe_of(job.dataset)).keys()
+        section = config.datasets[job.dataset]
+        for dataset in (job.dataset, section.based_on or job.dataset):
+            keys -= config.users_values(config.datasets[dataset].recipe).keys()
+        if section.model_views:  # they decide what the crops can follow
+            keys.discard("clip.framing")
+        # The schedules of two fine-tunings were wrong, and are corrected by their defaults.
+        return {key: changes[key][0] for key in sorted(keys) if not key.endswith(".milestones")}
+
+    def _find_new_values(self, files: Sequence[str], overridden: Collection[str]) -> dict[str, Any]:
+        """Return the present entries for the keys of some former files, unless these have overridden them."""
+        keys: set[str] = set()
+        for file in files:
+            with suppress(CoConError, yaml.YAMLError, AttributeError):  # a run would refuse it
+                keys.update(flat(as_snakemake_reads(Path(file))))
+        return _selected(
+            merged(*self._documents),
+            lambda key, value: key in keys and _fingerprint_of(key, value) not in overridden,
+        )
 
     def _with(self, added: Collection[str], former: _Command) -> _Command:
         """Return the present command with some parts of a former one in their places. New ones override."""
@@ -175,15 +187,23 @@ class ForgottenSettings:
         """Return the part of a former ``--config`` that the present one does not set."""
         return different(self._with([_CONFIG], former).changes, self._given.changes)
 
-    def _causes(self, node: Any, former: _Command) -> list[str]:
+    def _causes(self, node: Any, job: Job) -> list[str]:
         """Return the missing parts of a node's former command that would give it other settings."""
+        former = self._former_command(job)
         missing = [file for file in former.files if file not in self._given.files and os.path.isfile(file)]
+        new_values = {}
+        if former.overridden is not None:  # what the user has written elsewhere since then is meant
+            new_values = self._new_values(tuple(missing), tuple(former.overridden))
         if self._missing_keys(former):
             missing.append(_CONFIG)
 
+        def job_with(parts: Collection[str]) -> Job | None:
+            command = self._with(parts, former)
+            return self._job_after(replace(command, changes=merged(command.changes, new_values)), node)
+
         def changes_job(parts: Collection[str]) -> bool:
-            with_them = self._job_after(self._with(parts, former), node)
-            without = self._job_after(self._with((), former), node)
+            with_them = job_with(parts)
+            without = job_with(())
             return bool(with_them and without and with_them.depends != without.depends)
 
         if not missing or not changes_job(missing):
@@ -217,19 +237,19 @@ class ForgottenSettings:
             project.paths = SharedPaths(project)
         return project
 
-    def _follows_none_of(self, node: Any, others: Collection[Any]) -> bool:
-        dag = self._workflow.dag
-        return not any(
-            earlier in others for earlier in dag.bfs(dag.dependencies, node) if earlier is not node
-        )
+    def error(self, lacking: Mapping[Any, Job], first: Job, effect: str, way_on: str) -> ConfigError:
+        """Return the error that names what the command lacks.
 
-    def _output_of(self, node: Any) -> str:
-        """Return what ``--forcerun`` takes for one job: a file of it, or its rule if that is in a bucket."""
-        return str(node.rule.name if node.output[0].is_storage else node.output[0])
-
-    def _error(
-        self, forgotten: Collection[tuple[Job, list[str]]], former: _Command, to_force: str
-    ) -> ConfigError:
+        Args:
+            lacking: what :meth:`lacking` has returned.
+            first: one of these jobs that follows no other.
+            effect: what the command would do to the results, such as "replace".
+            way_on: how to do that on purpose.
+        """
+        if values := {key: value for job in lacking.values() for key, value in self._lost(job).items()}:
+            return self._error_without_names(first, values, effect, way_on)
+        forgotten = [(job, self._causes(node, job)) for node, job in lacking.items()]
+        former = self._former_command(first)
         titles = listed(sorted({job.title for job, _ in forgotten}), 3, quoted=False)
         causes = {part for _, parts in forgotten for part in parts}
         # Each result may have had other settings.
@@ -246,14 +266,11 @@ class ForgottenSettings:
         if _CONFIG in causes:
             missing += _options_of(self._missing_keys(former))
             words += [_CONFIG, *(_as_argument(key, value) for key, value in wanted.changes.items())]
-        hint = (
-            f"keep them with `{shlex.join(words)}`, or replace them by adding "
-            f"`--forcerun {shlex.quote(to_force)}`"
-        )
+        hint = f"keep them with `{shlex.join(words)}`, or {way_on}"
         if kept := self._kept_settings([job for job, _ in forgotten]):
             hint += f"\n  hint: that run has kept all its settings, for --configfile, in {kept}"
         return ConfigError(
-            f"the command lacks {listed(missing, quoted=False)} of an earlier run, and so would replace "
+            f"the command lacks {listed(missing, quoted=False)} of an earlier run, and so would {effect} "
             f"these results: {titles}",
             hint,
         )
@@ -265,16 +282,47 @@ class ForgottenSettings:
         results = config.results / config.original_of(jobs[0].dataset)
         return settings_file(results, runs.pop()) if len(runs) == 1 else None
 
+    def _error_without_names(self, job: Job, values: dict[str, Any], effect: str, way_on: str) -> ConfigError:
+        """Return the error for results that were made with some values, from files that no run has noted."""
+        settings = listed([f"{key}: {value}" for key, value in values.items()], 3, quoted=False)
+        defaults = self._project.config.results / job.dataset / DEFAULTS_FILE
+        return ConfigError(
+            f"the command lacks settings with which {job.dataset} was made ({settings}), and so would "
+            f"{effect} its {job.title.removesuffix(f' of {job.dataset}')}",
+            f"give the `--configfile` of your earlier runs, or restore {defaults} if you have deleted or "
+            f"renewed it; or else {way_on}",
+        )
 
-def _error_without_names(job: Job, values: dict[str, Any], to_force: str) -> ConfigError:
-    """Return the error for results that were made with some values, from files that no run has noted."""
-    settings = listed([f"{key}: {value}" for key, value in values.items()], 3, quoted=False)
-    return ConfigError(
-        f"the command lacks settings with which {job.dataset} was made ({settings}), and so would replace "
-        f"its {job.title.removesuffix(f' of {job.dataset}')}",
-        "keep the results by giving the `--configfile` of your earlier runs, or replace them by adding "
-        f"`--forcerun {shlex.quote(to_force)}`",
-    )
+
+def _fingerprint_of(key: str, value: Any) -> str:
+    return fingerprint(json.dumps([key, value], sort_keys=True, default=str))
+
+
+def _selected(
+    document: Mapping[str, Any], is_kept: Callable[[str, Any], bool], prefix: str = ""
+) -> dict[str, Any]:
+    """Return the part of a document whose dotted keys and values pass a test. A name may have a dot."""
+    kept = {}
+    for key, value in document.items():
+        if isinstance(value, Mapping):
+            if section := _selected(value, is_kept, f"{prefix}{key}."):
+                kept[key] = section
+        elif is_kept(prefix + key, value):
+            kept[key] = value
+    return kept
+
+
+def _as_list(stored: Any) -> list[str] | None:
+    return list(map(str, stored)) if isinstance(stored, list) else None
+
+
+def _new_place_of(file: str, results: Path) -> str:
+    """Return the path of a file that has been moved up to two folders down, and else its former one."""
+    if os.path.isfile(file):
+        return file
+    name = glob.escape(os.path.basename(file))
+    found = (path for folders in ("*", "*/*") for path in sorted(glob.glob(f"{folders}/{name}")))
+    return next((path for path in found if not Path(path).resolve().is_relative_to(results.resolve())), file)
 
 
 def _options_of(changes: dict[str, Any]) -> list[str]:

@@ -250,6 +250,10 @@ class Reruns:
             if job_function := self._job_function_of(node.rule):
                 yield node, job_function(node.wildcards)
 
+    def with_costly_jobs(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
+        """Yield the extractions and the trainings among some nodes, each with its job."""
+        return ((node, job) for node, job in self.with_jobs(nodes) if job.is_costly)
+
     def job_in(self, project: Project, node: Any) -> Job:
         """Return the job that a node with a record would have in a project with other settings."""
         job_function = self._job_function_of(node.rule)

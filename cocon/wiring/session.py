@@ -45,6 +45,7 @@ from cocon.wiring.metadata import Metadata
 from cocon.wiring.patches import cluster, conda, options, planning, rule_names, scheduler
 from cocon.wiring.plan import Plan
 from cocon.wiring.repairs import Repairs
+from cocon.wiring.replacements import Replacements
 from cocon.wiring.request import Request
 from cocon.wiring.request_table import RequestTable
 from cocon.wiring.reruns import Reruns
@@ -112,7 +113,10 @@ class Session:
         self._locks = RunLocks(Path.cwd())
         self._finished = FinishedResults(workflow, self.project.records, self.reruns)
         self._metadata = Metadata(workflow, self.project, self.reruns)
-        self._forgotten_settings = ForgottenSettings(workflow, self.project, self.reruns, self.request)
+        self._forgotten_settings = ForgottenSettings(workflow, self.project, self.reruns)
+        self._replacements = Replacements(
+            workflow, self.project, self.reruns, self.request, self._forgotten_settings
+        )
         self._kept_run = KeptRun(workflow, self.project, self.reruns, self.request)
         follower = code_or(form_named(CLIPS).follower, Follower)
         self._follower = follower(workflow, self.project, self.reruns, self._locks)
@@ -191,7 +195,7 @@ class Session:
 
     def _check_plan(self) -> None:
         self.downloads.after_planning()
-        self._forgotten_settings.check()
+        self._replacements.check()
         self._follower.check()
         self.reruns.after_planning()
         EditedCode(self.workflow, self.project.records, self.reruns).check()
@@ -275,7 +279,7 @@ class Session:
     @checked
     def _after_download(self) -> None:
         """Check and prepare the jobs that could only be planned now."""
-        self._forgotten_settings.check()
+        self._replacements.check()
         self.repairs.check()
         self._plan.check_settings(self.reruns.datasets)
         self.machine.warn_of_large_jobs()

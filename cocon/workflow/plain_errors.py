@@ -39,6 +39,11 @@ _OTHER_DRIVE = (
     "Snakemake sets the permissions of its files, which a share or an exFAT disk may refuse; mount the "
     "drive as your own (the option uid), or work on another one and leave only the videos here"
 )
+_READ_ONLY = re.compile(r"Write-protected output files for rule .*?affected files:\s*([^\n]+).*", re.S)
+_READ_ONLY_IN_WORDS = (
+    "the run would replace \\1, which is read-only\n"
+    "  hint: work on a writable copy of the results, or allow writing with `chmod -R u+w`"
+)
 _PREFIX = "error: "
 _TRACEBACK = ("Traceback (most recent call last)", "  + Exception Group Traceback")
 
@@ -102,6 +107,7 @@ class PlainErrors(logging.Filter):
         text = record.getMessage()
         if (match := _HEADER.match(text)) and _USER_ERRORS.fullmatch(match["cause"] or match["outer"]):
             record.msg = _PREFIX + _NO_RULE.sub(self._with_nearest, sentence(text))
+            record.msg = _READ_ONLY.sub(_READ_ONLY_IN_WORDS, record.msg)
             if _NO_ENVIRONMENT.search(text):
                 record.msg += f"\n  hint: {_without_conda()}"
             if _NO_PERMISSIONS.search(text):

@@ -148,6 +148,40 @@ def test_keys_that_have_moved_can_be_edited_in_their_new_place(project: Workflow
     assert STOP not in project.run("-n", *given("long.yaml"))
 
 
+def test_a_key_may_change_while_it_moves_into_another_file(project: Workflow):
+    project.configure(with_keys(DOCUMENT, {"recipes.r.pretraining.stage2.epochs": 9}))
+    assert STOP not in project.run("-n", *given("long.yaml"))
+    assert f"{STOP} flow.yaml of" in project.fail(*given("long.yaml", "flow.yaml"))
+
+
+def test_a_value_that_the_file_has_overridden_does_not_stand_for_it(project: Workflow):
+    project.configure(with_keys(DOCUMENT, {"recipes.r.pretraining.stage2.epochs": 9}))
+    assert "Nothing to be done" in project.run(*given())
+    assert f"{STOP} long.yaml" in project.fail(*given("long.yaml"))
+
+
+def test_a_file_is_followed_into_a_subfolder(project: Workflow):
+    (project.folder / "settings").mkdir()
+    (project.folder / "long.yaml").rename(project.folder / "settings/long.yaml")
+    assert "`--configfile settings/long.yaml flow.yaml cheap.yaml`" in project.fail(*given("long.yaml"))
+
+
+def test_touch_does_not_forget_a_file(project: Workflow):
+    output = project.fail(*given("long.yaml"), "--touch")
+    assert f"{STOP} long.yaml of an earlier run, and so would record other settings for" in output
+    assert project.plan(*given()) == {}
+    project.run(*given("long.yaml"), "--touch", *shlex.split(re.findall("`(--.*?)`", output)[1]))
+    assert project.plan(*given("long.yaml")) == {}
+
+
+def test_a_result_without_a_note_is_guarded_by_its_values_also_after_a_partial_run(project: Workflow):
+    (project.folder / "results/mine/.given_settings.json").unlink()
+    project.run("extract_mine", "--configfile", *FILES)
+    output = project.fail(*given("long.yaml"))
+    assert f"{STOP} settings with which mine was made (pretraining.stage2.epochs: 7)" in output
+    assert "results/mine/defaults.yaml" in output
+
+
 def test_a_renamed_file_is_asked_for_by_its_new_name(project: Workflow):
     (project.folder / "long.yaml").rename(project.folder / "my long.yaml")
     assert STOP not in project.run("-n", *given("long.yaml"))

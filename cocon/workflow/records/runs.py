@@ -15,7 +15,10 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
+import yaml
+
 from cocon.config.kept import read_made
+from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.errors import CoConError
 from cocon.workflow.records.store import FOLDER, read
 
@@ -42,6 +45,15 @@ def code_of_run(results: Path, run: str) -> str:
 @lru_cache(maxsize=64)  # a run trains many encoders
 def _code_in(file: Path) -> str:
     return read_made(file).code
+
+
+@lru_cache(maxsize=64)  # a run extracts many shards
+def classes_of_run(results: Path, run: str, dataset: str) -> frozenset[str]:
+    """Return the key ``classes`` that a data set had in a run; none if it was whole, or that is unknown."""
+    with suppress(CoConError, OSError, yaml.YAMLError, LookupError, TypeError):
+        if file := settings_file(results, run):
+            return frozenset(as_snakemake_reads(file)["datasets"][dataset]["classes"])
+    return frozenset()
 
 
 def records_of_trainings(encoders: Path) -> dict[str, dict[str, Any]]:

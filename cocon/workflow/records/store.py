@@ -57,6 +57,7 @@ class Records:
         self.path = cache(self._path)  # a plan asks for each record many times
         self._notes: dict[Path, Document] = {}
         self._stored_when_noted: dict[Path, Document] = {}
+        self._before_touch: dict[tuple[str, ...], Document] = {}
 
     def _path(self, result: str) -> Path:
         """Return the file of a result's record."""
@@ -90,6 +91,11 @@ class Records:
         if self.repeats_edited_code:
             reasons += [f"{folder} was edited" for folder in self.edited_code(job)]
         return list(dict.fromkeys(reasons))
+
+    def changes(self, job: Job) -> dict[str, tuple[Any, Any]]:
+        """Return the recorded and today's value of each dotted key that differs, whatever is touched."""
+        recorded = self._before_touch.get(job.results, self.settings(job))
+        return differences(recorded, job.depends, self._defaults) if recorded else {}
 
     def fault(self, job: Job) -> str:
         """Return the mended fault that has touched a job's results, or why they are outdated; else ""."""
@@ -235,6 +241,7 @@ class Records:
     def _complete(self, job: Job, touch: bool) -> None:
         """Note what the record of existing results lacks, from the results themselves."""
         if touch:
+            self._before_touch.setdefault(job.results, self.settings(job))
             accepted = {"with": job.depends, "code": job.code, "pending": False, "gone": [], "fault": ""}
             if outdated := job.outdated():
                 accepted["accepted"] = outdated
