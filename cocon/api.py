@@ -38,6 +38,7 @@ from cocon.inference.metrics import (
     unseen_labels,
     warn_if_unknown,
 )
+from cocon.inference.migrations import pickles
 from cocon.inference.multi_label_metrics import ScoredLabelSets
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.remarks import log_warnings
@@ -56,7 +57,6 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
 from cocon.installation import require_training
 from cocon.machine.host import available_cores
-from cocon.migrations import pickles
 from cocon.own.labels.folders import with_folder_labels
 from cocon.own.labels.for_model import ModelReader
 from cocon.own.labels.for_training import SeveralLabelsError, TrainingReader

@@ -2,7 +2,7 @@
 
 Raise the version of a stage when the same settings give another result. Unfinished work of another version is
 not continued. Finished results note their version and stay, unless they were wrong: such a fault gets an
-entry in :mod:`cocon.migrations.corrections`.
+entry in :mod:`cocon.corrections.table`.
 """
 
 from cocon.registry.backends import BACKENDS

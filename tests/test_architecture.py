@@ -48,6 +48,7 @@ PIPELINE = (
     "registry system",
     "installation versions video",
     "files text",
+    "migrations",
     "machine signals",
     "config",
     "models shards",
@@ -64,7 +65,7 @@ PIPELINE = (
     "workflow.disk workflow.project",
     "workflow.stages",
     "workflow.checks",
-    "planning",
+    "corrections planning",
     "commands",
     "cli wiring",
     "__main__",
@@ -73,8 +74,6 @@ OWN_DATA = ("own",)
 TIMELINES = ("timelines",)
 USING_A_MODEL = ("inference", "labelling", "api", "cocon")
 LAYERS = (*PIPELINE, *OWN_DATA, *TIMELINES, *USING_A_MODEL)
-#: This package is in no layer: each of its modules stands beside the code that opens its format.
-MIGRATIONS = "migrations"
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
 
 #: Our releases are numbered 0.N.0. The version of another package follows its name, after a hyphen or `==`.
@@ -114,8 +113,6 @@ def upward(folder: Path) -> list[str]:
             parts = Path(where.partition(":")[0]).with_suffix("").parts
             importer = package_of(".".join(parts).removesuffix(".__init__"), folder)
             imported = package_of(name, folder)
-            if MIGRATIONS in (importer, imported):
-                continue
             if importer != imported and LAYER[importer] <= LAYER[imported]:
                 lies = "above" if LAYER[importer] < LAYER[imported] else "in the same layer"
                 found.append(f"{where} imports {name}, which lies {lies}")
@@ -126,12 +123,21 @@ def test_every_package_is_in_one_layer(repository: Path) -> None:
     parts = {path.stem for path in (repository / "cocon").iterdir() if path.suffix == ".py"}
     parts |= {path.parent.name for path in (repository / "cocon").glob("*/__init__.py")}
     assert sorted(name for layer in LAYERS for name in layer.split() if "." not in name) == sorted(
-        parts - {"__init__", MIGRATIONS} | {"cocon"}
+        parts - {"__init__"} | {"cocon"}
     )
 
 
 def test_imports_lead_downwards(repository: Path) -> None:
     assert upward(repository / "cocon") == []
+
+
+def test_only_the_start_of_a_run_corrects_a_project(repository: Path) -> None:
+    found = imports(repository / "cocon")
+    files = {where.partition(":")[0] for where, name in found if name.startswith("cocon.corrections.")}
+    assert {file for file in files if "corrections" not in file} == {
+        "cocon/wiring/metadata.py",
+        "cocon/wiring/session.py",
+    }
 
 
 def test_the_pipeline_names_the_other_parts_only_as_plugins(repository: Path) -> None:
@@ -177,12 +183,14 @@ def test_no_modules_import_each_other_in_a_circle(repository: Path, package: str
     list(graphlib.TopologicalSorter(graph).static_order())  # a CycleError names the circle
 
 
-def test_only_the_migrations_know_earlier_releases(repository: Path) -> None:
+def test_only_migrations_and_corrections_know_earlier_releases(repository: Path) -> None:
     files = [*RULE_FILES, repository / "config.yaml", *repository.glob("config/*.yaml")]
     for pattern in ("cocon/**/*.py", "cocon/**/*.js", "cocon/**/*.jinja", "view_extractors/**/*.py"):
         files += repository.glob(pattern)
     knowing = {file.relative_to(repository) for file in files if EARLIER_RELEASE.search(file.read_text())}
-    outside = {file.as_posix() for file in knowing if not file.is_relative_to("cocon/migrations")}
+    outside = {
+        file.as_posix() for file in knowing if not {"migrations", "corrections"} & {*file.parts, file.stem}
+    }
     assert outside == {"cocon/versions.py"}
     assert not list(repository.glob("cocon/**/compat/*.py")) + list(repository.glob("cocon/**/compat.py"))
 

@@ -2,37 +2,90 @@
 
 ``<results>/<data set>/defaults.yaml`` has these entries:
 
-* ``corrected_up_to``: the last release that has looked for results which a mended fault had touched.
+* ``began_with``: the release of its first run, as far as that is known.
+* ``corrections``: the names of the corrections that it has had; see :mod:`cocon.corrections`.
 * ``recipes``: our recipes that the data set has used, without any change of the user's.
 * ``recipe_keys`` and ``dataset_keys``: the defaults of all other keys. A key that is missing has today's.
 """
 
 import json
 from collections.abc import Collection, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import yaml
 
 from cocon.config import flat, merged, nested
 from cocon.config.keys_read import RUNNING, Document, defaults_of
+from cocon.config.migrations import defaults as former
 from cocon.config.problems import validated
 from cocon.config.schema import Config, Dataset, Recipe, Section
 from cocon.config.schema.config import with_changes
 from cocon.config.under_snakemake import as_snakemake_reads
-from cocon.errors import CoConError
+from cocon.errors import CoConError, ConfigError
 from cocon.files import write_text
-from cocon.migrations.defaults import FILE, opened_defaults
+from cocon.migrations.releases import number
 from cocon.registry.protocols import FRAMES, protocols_on
 from cocon.versions import __version__
 
+FILE = "defaults.yaml"
+_SECTIONS = ("recipes", "recipe_keys", "dataset_keys")
 _COMMENT = """\
 # The defaults with which these results were made. Your settings go on top of them.
 # `cocon run --new-defaults` replaces them by the current ones.
 """
 _renewed: ContextVar[Collection[str]] = ContextVar("renewed", default=())
+
+
+class History(NamedTuple):
+    """The release with which a data set began, and its corrections; None if their names are not stored."""
+
+    began_with: str
+    corrections: Collection[str] | None
+
+
+def history_of(folder: Path) -> History | None:
+    """Return the history of the results in a folder, or None if there are none."""
+    stored = _read(folder)
+    if "corrections" in stored:
+        return History(stored["began_with"], stored["corrections"])
+    release = former.former_release(stored, folder)
+    return History(release, None) if release else None
+
+
+def opened_defaults(folder: Path, config: Config, dataset: str = "") -> Document | None:
+    """Return the defaults of the results in a folder, or None if the current ones apply.
+
+    Args:
+        folder: the results of a data set.
+        config: the settings, with the current defaults.
+        dataset: the name of that data set, if the settings have it.
+
+    Raises:
+        ConfigError: the file is damaged.
+    """
+    stored = _read(folder)
+    if not stored or former.has_only_a_release(stored):
+        return former.unstored_defaults(stored, folder, config, dataset)
+    return former.without_retired_defaults(stored)
+
+
+def _read(folder: Path) -> Document:
+    """Return the content of the file, or nothing if there is none."""
+    file = folder / FILE
+    if not file.is_file():
+        return {}
+    with suppress(yaml.YAMLError, ConfigError, TypeError, KeyError, ValueError, AttributeError):
+        stored = dict(as_snakemake_reads(file))
+        number(stored["began_with"] if "corrections" in stored else str(former.named_release(stored)))
+        has_defaults = former.has_only_a_release(stored) or all(
+            isinstance(stored[name], dict) for name in _SECTIONS
+        )
+        if has_defaults and all(isinstance(name, str) for name in stored.get("corrections", ())):
+            return stored
+    raise ConfigError(f"{file} is damaged", "restore it, or delete it to use the current defaults")
 
 
 @contextmanager
@@ -144,10 +197,12 @@ def _dataset_keys(section: Dataset) -> Document:
     return nested(flat(blank.model_dump(mode="json", by_alias=True, warnings=False)))
 
 
-def defaults_to_store(config: Config, dataset: str) -> Document | None:
-    """Return the content that a data set's file of defaults should have, or None if it has that."""
+def defaults_to_store(config: Config, dataset: str, corrections: Collection[str] = ()) -> Document | None:
+    """Return what a data set's file should hold after some corrections, or None if it has that."""
+    began_with, had = history_of(config.results / dataset) or History(__version__, None)
     stored = _stored_for(config, dataset) or {}
-    document = {"corrected_up_to": __version__, **_completed(config, dataset, stored)}
+    names = sorted({*corrections, *(had or ())})  # another clone may know further ones
+    document = {"began_with": began_with, "corrections": names, **_completed(config, dataset, stored)}
     file = config.results / dataset / FILE
     return None if file.is_file() and as_snakemake_reads(file) == document else document
 

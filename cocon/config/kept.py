@@ -14,13 +14,13 @@ import yaml
 
 from cocon.config import flat, merged, nested
 from cocon.config.keys_read import Document
+from cocon.config.migrations.defaults import without_retired_defaults
 from cocon.config.schema import Config, FolderDataset, Section
 from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.config.schema.made import KEY, Made
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.errors import ConfigError
 from cocon.files.addresses import SCHEME, without_secrets
-from cocon.migrations.defaults import in_todays_form
 
 #: The keys that are kept only as far as the user has set them, or the run has needed them.
 _SECTIONS = {"include", "jobs", "datasets", "recipes", "ablations", "paper"}
@@ -113,7 +113,7 @@ def read_made(file: Path) -> Made:
     """
     try:
         made = Made.model_validate(as_snakemake_reads(file)[KEY])
-        made.defaults = {name: in_todays_form(stored) for name, stored in made.defaults.items()}
+        made.defaults = {name: without_retired_defaults(stored) for name, stored in made.defaults.items()}
     except (yaml.YAMLError, ValueError, LookupError, TypeError):
         hint = "only a run writes this key; restore the file, or leave the key out"
         raise ConfigError(f"{file}: '{KEY}' is damaged", hint) from None

@@ -27,6 +27,7 @@ from cocon.config import PROGRAM, flat, kept, merged
 from cocon.config.backends import apply_stored_backends
 from cocon.config.bundled import bundled_recipes, is_bundled
 from cocon.config.defaults import apply_stored_defaults
+from cocon.config.migrations.settings import without_retired
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, FolderDataset, Section, ViewExtraction
@@ -36,7 +37,6 @@ from cocon.config.schema.network import without_unread_shape
 from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import ConfigError
-from cocon.migrations.settings import defaults_in_copy, without_retired
 from cocon.registry.plugins import load_plugins
 from cocon.text.words import listed
 
@@ -135,9 +135,6 @@ def _defaults_and_users_keys(sources: Sequence["_File"]) -> tuple[dict[str, Any]
             continue
         if is_bundled(source.path):
             defaults |= {name: bundled_recipes()[name] for name in recipes}
-        elif "release" in source.document and (in_copy := defaults_in_copy(source.path)):
-            defaults = merged(defaults, in_copy[0])
-            users_keys |= flat(recipes).keys() - in_copy[1]
         else:
             users_keys |= flat(recipes).keys()
     return defaults, users_keys

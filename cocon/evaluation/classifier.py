@@ -25,11 +25,11 @@ from cocon.evaluation.ensemble import mean_of_views, view_weights
 from cocon.evaluation.metrics import Task
 from cocon.features.clips.encode import apply_to_windows, usable_videos
 from cocon.files.checked import as_type, check_finite, reading
-from cocon.migrations.evaluations import shard_parameters
+from cocon.migrations.evaluations import training_shard
 from cocon.models.classifier import Classifier
 from cocon.models.network import build_network
 from cocon.registry.views import view_named
-from cocon.shards import ShardSet
+from cocon.shards import Shard, ShardSet
 from cocon.shards.compare import common_parameters
 from cocon.shards.writer import VERSIONS, differing
 from cocon.training.network_file import built_with, read_network, settings_in, write_network
@@ -89,10 +89,15 @@ def load_classifier(path: Path, view: str) -> tuple[Classifier, ClassifierInfo]:
         info = as_type(ClassifierInfo, document | {"network": network, "clip": clip})
         if info.task.view != view or not 0 < len(info.classes) == len(set(info.classes)):
             raise ValueError("its metadata are inconsistent")
-    if not info.extraction:
-        info = replace(info, extraction=shard_parameters(path, info.task.dataset, view))
-    if info.clip.follows and not info.followed:
-        info = replace(info, followed=shard_parameters(path, info.task.dataset, info.clip.follows))
+    dataset = info.task.dataset
+    if not info.extraction and (shard := training_shard(path, dataset, view)):
+        info = replace(info, extraction=Shard(shard).parameters)
+    if (
+        info.clip.follows
+        and not info.followed
+        and (shard := training_shard(path, dataset, info.clip.follows))
+    ):
+        info = replace(info, followed=Shard(shard).parameters)
 
     def build() -> Classifier:
         untrained = build_network(view, network)

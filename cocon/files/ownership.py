@@ -18,8 +18,8 @@ from pathlib import Path
 from cocon.errors import OutputError
 from cocon.files import read_json, sha256_of, write_json
 from cocon.files.file_managers import entries_of, is_of_file_manager
+from cocon.files.migrations import bundled_networks, described_files
 from cocon.files.written import set_aside
-from cocon.migrations.unlisted_files import bundled_networks, described_files
 
 log = logging.getLogger(__name__)
 

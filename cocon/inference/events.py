@@ -18,7 +18,6 @@ from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_
 from cocon.inference.views.observed import MeasuredRecording, ObservedModel, about_absence
 from cocon.inference.views.second_video import second_features
 from cocon.inference.views.windows import Windows
-from cocon.migrations.event_classifiers import read_decoding
 from cocon.registry.views import SECOND_VIDEO, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
@@ -34,6 +33,7 @@ from cocon.timelines.features.presence import ABSENT, MOVING, SEEN, in_any_view,
 from cocon.timelines.features.sources import VIDEO, by_source
 from cocon.timelines.features.thumbnails import thumbnails_of
 from cocon.timelines.features.tracks import Chunk
+from cocon.timelines.migrations.event_classifiers import read_decoding
 from cocon.timelines.prediction.doubts import about_frames, about_scene, about_subject
 from cocon.timelines.prediction.scores import Scores, Segment
 from cocon.timelines.prediction.spooled import SpooledRecording

@@ -1,13 +1,13 @@
 """Tells which corrections have changed the answers of a saved model, so that an archive computes them again.
 
-They stand apart from :mod:`cocon.migrations.corrections`, since a prediction must not import the workflow.
+They stand apart from :mod:`cocon.corrections.table`, since a prediction must not import the workflow.
 """
 
 from collections.abc import Mapping
 from typing import Any
 
-from cocon.migrations.correction import number
 from cocon.migrations.extraction import has_sampled_borders
+from cocon.migrations.releases import number
 from cocon.migrations.signals import has_furniture, has_unjoined_hands
 
 

@@ -4,8 +4,6 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from cocon.shards import ShardSet
-
 #: Such notes once named the views of an ensemble. The tables have their weights.
 _VIEWS_OF_ENSEMBLE = ": the ensemble is of "
 
@@ -45,11 +43,8 @@ def upgraded_audit(stored: Mapping[str, Any]) -> dict[str, Any]:
     return {**stored, "learning_curve": []}
 
 
-def shard_parameters(classifier: Path, dataset: str, view: str) -> dict[str, Any]:
-    """Return how a view was extracted, for a classifier that does not say it; nothing if that is unknown.
-
-    Its training shards may still be in the project that it lies in.
-    """
+def training_shard(classifier: Path, dataset: str, view: str) -> Path | None:
+    """Return a shard of the project that a classifier lies in. The first ones lack its parameters."""
     projects = [folder for folder in classifier.resolve().parents[:6] if folder.name == dataset]
-    files = [shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))]
-    return ShardSet(files[:1]).shards[0].parameters if files else {}
+    files = (shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5")))
+    return next(files, None)

@@ -4,8 +4,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from cocon.migrations.extraction import with_upgraded_parameters
-from cocon.migrations.former_defaults import WITHOUT_GLOBAL_BATCH
 
+#: What a training was made with whose record or checkpoint lacks these keys.
+WITHOUT_GLOBAL_BATCH: dict[str, Any] = {
+    "pretraining.stage1.global_batch_size": None,
+    "pretraining.stage2.global_batch_size": None,
+}
 #: What a run was made with whose checkpoints are older than these keys of the description.
 UNDESCRIBED = {"version": 1, "finetune.as_authors": False, **WITHOUT_GLOBAL_BATCH}
 #: The first networks did not store the normalisation of their view, and checkpoints up to 0.19.0 stored it

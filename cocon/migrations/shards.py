@@ -11,13 +11,20 @@ of its videos.
 
 import contextlib
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from cocon.files import fingerprint, write_text
 from cocon.migrations.extraction import has_sampled_borders, upgraded_parameters
-from cocon.shards.format import FileState, VideoInfo
+
+
+class Row(Protocol):
+    """What is read here of the row of a video."""
+
+    @property
+    def borders(self) -> Sequence[int]:
+        """The pixels that were cut off its frames."""
 
 
 class Contents(NamedTuple):
@@ -36,24 +43,24 @@ class Contents(NamedTuple):
     is_outdated: bool
 
 
-def contents_of(version: int, parameters: Mapping[str, Any], rows: Iterable[VideoInfo]) -> Contents:
+def contents_of(version: int, parameters: Mapping[str, Any], rows: Iterable[Row]) -> Contents:
     """Describe a shard of format 2 or 3, given its parameters as stored."""
     return Contents(upgraded_parameters(parameters), version > 2, version > 2, _is_outdated(parameters, rows))
 
 
-def _is_outdated(parameters: Mapping[str, Any], rows: Iterable[VideoInfo]) -> bool:
+def _is_outdated(parameters: Mapping[str, Any], rows: Iterable[Row]) -> bool:
     # Today's rule cuts less, and so leaves a video whole that the former one has left whole.
     return has_sampled_borders(parameters) and any(any(row.borders) for row in rows)
 
 
-def upgraded_work_settings(stored: Mapping[str, Any], rows: Iterable[VideoInfo]) -> dict[str, Any] | None:
+def upgraded_work_settings(stored: Mapping[str, Any], rows: Iterable[Row]) -> dict[str, Any] | None:
     """Return the settings of a work folder in today's form, or None if its videos may not be reused."""
     if _is_outdated(stored["parameters"], rows):
         return None
     return {**stored, "parameters": upgraded_parameters(stored["parameters"])}
 
 
-def upgrade_work_folder(work: Path, settings: Mapping[str, Any], sources: Mapping[str, FileState]) -> None:
+def upgrade_work_folder(work: Path, settings: Mapping[str, Any], sources: Mapping[str, object]) -> None:
     """Give the work folder of an interrupted extraction today's name and layout.
 
     Args:

@@ -7,8 +7,6 @@ Up to 0.19.0 they were ``[roles, literal, region, corrects_skeletons]``. A proje
 from collections.abc import Mapping
 from typing import Any
 
-from cocon.signals.options import ReadOptions
-
 
 def upgraded_options(stored: Any) -> Any:
     """Return stored options without the two switches that kept former readers."""
@@ -37,8 +35,3 @@ def _points_of_former_reader(parameters: Mapping[str, Any]) -> set[str]:
         case {"options": [_, bool()] | [_, bool(), _], "layout": [[*columns], _]}:
             return {point for _, point in columns}
     return set()
-
-
-def options_in_keys(options: ReadOptions) -> list[object]:
-    """Return options in the form of 0.19.0, after which the kept results of archives are named."""
-    return [options.roles, False, options.region, True]

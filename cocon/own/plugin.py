@@ -10,6 +10,7 @@ FORMS[CLIPS] = Form(
     listing="cocon.own.clips:list_clips",
     lists="cocon.own.workflow.lists:OwnLists",
     follower="cocon.own.workflow.own_folders:OwnFolders",
+    corrections="cocon.own.corrections:CORRECTIONS",
 )
 
 COMMANDS["run"] = COMMANDS["run"]._replace(

@@ -36,6 +36,7 @@ class Form(NamedTuple):
         rows: what messages call the rows of its tables of videos.
         lists: the :class:`~cocon.workflow.records.lists.VideoLists` of a run. That of clips serves all forms.
         follower: likewise its :class:`~cocon.wiring.follower.Follower`.
+        corrections: a tuple of the corrections that need its code; see :mod:`cocon.corrections.table`.
     """
 
     listing: str = ""
@@ -50,6 +51,7 @@ class Form(NamedTuple):
     rows: str = "videos"
     lists: str = ""
     follower: str = ""
+    corrections: str = ""
 
 
 FORMS = {CLIPS: Form()}

@@ -12,10 +12,11 @@ from contextlib import suppress
 from graphlib import TopologicalSorter
 from typing import Any
 
-from cocon.config.defaults import defaults_to_store, store_defaults
+from cocon.config.defaults import FILE, store_defaults
+from cocon.config.migrations.defaults import name_first_release
+from cocon.corrections.projects import defaults_after_upgrade
 from cocon.datasets.shard_lists import remove_shard_lists, write_shard_lists
 from cocon.errors import OutputError
-from cocon.migrations.defaults import name_first_release
 from cocon.shards.writer import forget
 from cocon.wiring.patches import planning
 from cocon.wiring.repairs import Repairs
@@ -57,7 +58,7 @@ class Metadata:
     def has_unsaved_records(self) -> bool:
         """Whether :meth:`save_records` has anything to write."""
         config = self._project.config
-        has_other_defaults = any(defaults_to_store(config, name) for name in self._begun())
+        has_other_defaults = any(defaults_after_upgrade(config, name) for name in self._begun())
         return has_other_defaults or self._project.records.has_unsaved_notes
 
     def _begun(self) -> list[str]:
@@ -70,7 +71,7 @@ class Metadata:
         """
         for dataset in self._project.records.upgraded:
             with suppress(OSError, OutputError):
-                name_first_release(self._project.config.results / dataset)
+                name_first_release(self._project.config.results / dataset / FILE)
         for node, job in self._reruns.with_jobs(self._workflow.dag.jobs):
             if len(node.output) > len(job.results) and self._project.records.has_notes_on(job):
                 files = [*node.output, *filter(os.path.exists, job.side_outputs)]
@@ -84,7 +85,7 @@ class Metadata:
         """Store the defaults of some data sets, unless they are stored already."""
         config = self._project.config
         for dataset in set(datasets) - self._unwritable:
-            if document := defaults_to_store(config, dataset):
+            if document := defaults_after_upgrade(config, dataset):
                 with suppress(OSError, OutputError):
                     store_defaults(config.results / dataset, document)
 

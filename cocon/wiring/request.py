@@ -10,7 +10,10 @@ from snakemake.logging import logger
 from cocon.config.advised_commands import run_command
 from cocon.config.defaults import kept_keys
 from cocon.config.ignored import notices
+from cocon.config.load import first_file
+from cocon.config.migrations.settings import notices_of_retired
 from cocon.config.schema import Config
+from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.config.unread import unread_files, unread_loss_keys
 from cocon.text.terminal import printable
 from cocon.wiring.patches import internal
@@ -73,6 +76,10 @@ class Request:
         """Name the keys that nothing reads, and the stored defaults that differ from the current ones."""
         for line in (*notices(self._config), *self._unread_by_targets()):
             logger.warning(f"config: {line}")
+        sources = {"config.yaml": as_snakemake_reads(first_file()), **given_settings(self._workflow)}
+        for source, document in sources.items():
+            for line in notices_of_retired(document):
+                logger.warning(printable(f"{source}: {line}"))
         for dataset in self._config.datasets:
             if keys := kept_keys(self._config, dataset):
                 has_model = (self._config.results / dataset / "model").exists()

@@ -21,13 +21,13 @@ from snakemake.logging import logger
 
 from cocon.commands.single_stage import IN_WORKFLOW
 from cocon.config.sweeps import add_variants
+from cocon.corrections.projects import upgrade
 from cocon.errors import OutputError
 from cocon.files import check_folder
 from cocon.machine.debugging import handle_breakpoints
 from cocon.machine.host import put_commands_on_path
 from cocon.machine.run_guard import guarded_processes
 from cocon.machine.storage import keep_bucket, why_no_room
-from cocon.migrations.projects import upgrade
 from cocon.registry.forms import CLIPS, code_or, form_named
 from cocon.registry.parts import PARTS
 from cocon.text import messages

@@ -10,10 +10,11 @@ from cocon.config import PROGRAM, flat, merged
 from cocon.config.bundled import bundled_recipes
 from cocon.config.defaults import defaults_to_store, kept_keys, store_defaults, with_new_defaults
 from cocon.config.load import load_settings
+from cocon.config.migrations.former_defaults import recipe_of
+from cocon.config.migrations.settings import notices_of_retired
 from cocon.config.schema import Config
 from cocon.errors import ConfigError
 from cocon.files import fingerprint
-from cocon.migrations.former_defaults import recipe_of
 from tests.releases.archives import begin_with
 
 MINE = {"datasets": {"mine": {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos"}}}
@@ -154,7 +155,9 @@ def test_a_finished_project_keeps_its_learning_rate_of_stage_1(recipe: str) -> N
     assert kept_keys(config, "mine")["pretraining.stage1.learning_rate"] == (1e-3, 5e-3)
 
 
-@pytest.mark.parametrize("text", ["", "[", "release: new", "corrected_up_to: 1.0.0", "- 1"])
+@pytest.mark.parametrize(
+    "text", ["", "[", "release: new", "corrected_up_to: 1.0.0", "corrections: []", "- 1"]
+)
 def test_a_damaged_file_stops_only_its_data_set(text: str) -> None:
     RESULTS.mkdir(parents=True)
     FILE.write_text(text)
@@ -164,36 +167,21 @@ def test_a_damaged_file_stops_only_its_data_set(text: str) -> None:
     assert config.faulty("datasets") == ["mine"]
 
 
-def copy_of_the_last_release(**small: Any) -> None:
-    """Write a config.yaml as that release had it: with its recipes, and their key ``release``."""
-    ours = yaml.safe_load((PROGRAM / "config.yaml").read_text())
-    names = yaml.safe_load((PROGRAM / "config/recipes.yaml").read_text())["recipes"]
-    recipes = {name: recipe_of("0.19.0", name, bundled_recipes()[name]) for name in names}
-    ours["include"].remove("config/recipes.yaml")
-    document = merged(ours, {"release": "0.19.0", "recipes": recipes}, {"recipes": {"small": small}})
-    Path("config.yaml").write_text(yaml.safe_dump(document))
-
-
-def test_in_a_copy_of_the_last_config_yaml_only_the_changes_are_the_user_s() -> None:
-    copy_of_the_last_release(clip={"stride": 2})
-    begin_with(RESULTS, "0.16.0")
-    for _ in range(2):  # before and after the upgrade
-        recipe = settings().recipe_of("mine")
-        assert (recipe.clip.stride, recipe.extraction.cut_borders) == (2, False)
-        if document := defaults_to_store(settings(), "mine"):
-            store_defaults(RESULTS, document)
-    copy_of_the_last_release()
-    assert settings().recipe_of("mine").clip.stride == 1
-
-
-def test_retired_keys_are_dropped_and_those_of_jobs_are_moved() -> None:
-    config = settings(evaluation={"bootstrap": 100}, pretraining={"workers": 3})
-    assert config.recipe_of("mine") == settings().recipe_of("mine")
-    assert config.jobs.pretrain_stage1.workers == config.jobs.pretrain_stage2.workers == 3
+def test_retired_keys_have_no_effect_and_are_named() -> None:
+    small = {"evaluation": {"bootstrap": 100}, "pretraining": {"workers": 3}}
+    config = settings(**small)
+    assert (config.recipe_of("mine"), config.jobs) == (settings().recipe_of("mine"), settings().jobs)
+    retired = "is of an earlier release, and has no effect"
+    assert notices_of_retired({"release": "0.19.0", "recipes": {"small": small}}) == [
+        f"release {retired}; delete it",
+        f"recipes.small.evaluation.bootstrap {retired}; delete it",
+        f"recipes.small.pretraining.workers {retired}; move it to jobs.pretrain_stage1 "
+        "and jobs.pretrain_stage2",
+    ]
 
 
 def test_a_change_of_our_recipes_leaves_those_of_the_last_release_without_stored_defaults() -> None:
-    """If this fails, add the former values to ``cocon/migrations/former_defaults.py``."""
+    """If this fails, add the former values to ``cocon/config/migrations/former_defaults.py``."""
     former = {name: flat(recipe_of("0.19.0", name, recipe)) for name, recipe in bundled_recipes().items()}
     assert (
         fingerprint(sorted((name, sorted(values.items())) for name, values in former.items()))

@@ -9,9 +9,9 @@ from snakemake.common.configfile import load_configfile
 
 from cocon.config import merged
 from cocon.config.load import load_config, stacked
+from cocon.config.migrations.settings import without_retired
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads, check_command_line, with_joined_options
-from cocon.migrations.settings import without_retired
 from tests.config.written import write
 
 TEXT = """\

@@ -3,9 +3,9 @@ from itertools import product
 import numpy as np
 import pytest
 
-from cocon.migrations.event_decoding import FormerDecoding, _positive_intervals
-from cocon.migrations.event_transitions import Transitions
 from cocon.timelines.classifier.curve import Curve, TrackScores
+from cocon.timelines.migrations.event_decoding import FormerDecoding, _positive_intervals
+from cocon.timelines.migrations.event_transitions import Transitions
 
 
 def test_the_path_is_the_best_of_all() -> None:

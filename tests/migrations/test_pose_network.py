@@ -8,9 +8,9 @@ from cocon.config import nested
 from cocon.config.defaults import defaults_to_store, kept_keys, store_defaults
 from cocon.config.load import load_settings
 from cocon.config.schema import Config, PoseExtraction
+from cocon.corrections.projects import upgrade
 from cocon.errors import ConfigError
 from cocon.inference.saved_model.networks import networks_of
-from cocon.migrations.projects import upgrade
 from cocon.workflow.checks.prerequisites import refuse_learned_videos
 from cocon.workflow.jobs import Job
 from cocon.workflow.records.store import Records, write_record

@@ -6,7 +6,8 @@ import pytest
 from pydantic import TypeAdapter
 
 from cocon.files import fingerprint
-from cocon.migrations.signals import options_in_keys, upgraded_options
+from cocon.inference.migrations.kept_results import options_in_keys
+from cocon.migrations.signals import upgraded_options
 from cocon.signals.options import ReadOptions
 
 ROLES = [["x", "ignore"]]

@@ -47,7 +47,7 @@ def test_public_names_exist_and_take_their_arguments() -> None:
 
 
 def test_every_key_of_the_reference_is_read() -> None:
-    """A retired key would be dropped without an error. Only ``release`` may be, since it set no value."""
+    """A retired key has no effect. Only ``release`` may be retired, since it set no value."""
     shown = flat(yaml.safe_load(KEYS.read_text())).keys()
     assert shown - flat(keys_of(load_config(KEYS))).keys() <= {"release"}
 

@@ -13,9 +13,9 @@ import numpy as np
 import pytest
 import yaml
 
-from cocon.migrations.defaults import corrected_up_to
+from cocon.config.defaults import history_of
+from cocon.corrections.table import all_corrections
 from cocon.shards import Shard
-from cocon.versions import __version__
 from tests import warm
 from tests.inference.project import write_video
 from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
@@ -91,6 +91,11 @@ def project_of(release: str, parent: Path) -> Project:
 @pytest.fixture
 def project(tmp_path: Path) -> Callable[[str], Project]:
     return lambda release: project_of(release, tmp_path)
+
+
+def has_all_corrections(results: Path) -> bool:
+    history = history_of(results)
+    return bool(history and history.corrections == sorted(entry.name for entry in all_corrections()))
 
 
 def make_all_files_new(folder: Path) -> None:
@@ -210,7 +215,7 @@ def test_a_project_runs_to_its_end_and_then_accepts_one_more_video(
     upgraded.run(*arguments)
     assert upgraded.plan(*arguments) == {}
     results = upgraded.folder / "results" / name
-    assert corrected_up_to(results) == __version__
+    assert has_all_corrections(results)
     added = add_file(upgraded.folder, name)
     upgraded.run(*arguments)
     assert any(added in table.read_text() for table in results.glob("*.csv"))
@@ -413,7 +418,7 @@ def test_a_refused_run_leaves_an_early_project_as_it_is(project: Callable[[str],
     assert sorted(results.rglob("*")) == before
     table.rename(early.folder / early.table)
     assert "Nothing to be done" in early.run("eval_mine")
-    assert corrected_up_to(results) == __version__
+    assert has_all_corrections(results)
     make_all_files_new(early.folder)
     assert early.plan("eval_mine") == {}
 

@@ -15,8 +15,8 @@ from PIL import Image
 
 from benchmarks.video_files import moving, silence, turn, write
 from cocon.datasets.manifest import Video
-from cocon.datasets.ranges import RangeColumns
 from cocon.own.tables.ranges import with_ranges
+from cocon.own.tables.time_columns import RangeColumns
 from cocon.video import (
     Span,
     VideoError,

@@ -189,6 +189,12 @@ def test_a_renamed_file_is_asked_for_by_its_new_name(project: Workflow):
     assert "cheap.yaml 'my long.yaml'`" in project.fail(*given("long.yaml"))
 
 
+def test_a_retired_key_is_named_once_with_its_file(project: Workflow):
+    (project.folder / "cheap.yaml").write_text("recipes: {r: {evaluation: {bootstrap: 9}}}")
+    notice = "cheap.yaml: recipes.r.evaluation.bootstrap is of an earlier release"
+    assert project.run("-n", *given()).count(notice) == 1
+
+
 def test_fit_goes_on(project: Workflow, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv(CALLED_BY_FIT, "1")
     assert STOP not in project.run("-n", TARGET)

@@ -11,12 +11,12 @@ from typing import TypeGuard
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.datasets.known.files import KnownFiles, training_digest
+from cocon.datasets.known.migrations import from_results, has_notes, read_former_ledger, remove_notes
 from cocon.datasets.known.notes import VideoNotes
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError
 from cocon.files import write_text
 from cocon.files.text import UNREADABLE_JSON
-from cocon.migrations.ledger import from_results, has_notes, read_former_ledger, remove_notes
 
 _VERSION = 2
 

@@ -34,13 +34,13 @@ from cocon.inference.saved_model.config import CLASSIFIER, FAST_CLASSIFIER, Adap
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.kept_chunks import KeptChunks, kept_beside
 from cocon.inference.views.reference import IN_VIEW
-from cocon.migrations.event_classifiers import read_classifier
 from cocon.own.labels.folders import with_known_labels
 from cocon.own.tables.split_column import dividing_roles
 from cocon.text.terminal import printable
 from cocon.text.words import clauses_of, counted, listed
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.features.components import Projection
+from cocon.timelines.migrations.event_classifiers import read_classifier
 
 log = logging.getLogger(__name__)
 

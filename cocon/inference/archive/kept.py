@@ -17,8 +17,8 @@ from cocon.files.atomic import hidden_beside
 from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.inputs import Inputs
 from cocon.inference.archive.store import Store, is_provisional
+from cocon.inference.migrations.kept_results import former_results
 from cocon.inference.views.kept_chunks import KeptChunks, recording_of
-from cocon.migrations.kept_results import former_results
 
 
 class Entry(NamedTuple):

@@ -47,10 +47,10 @@ from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
 from cocon.migrations.answers import corrected_answers
-from cocon.migrations.event_classifiers import read_classifier
 from cocon.registry.views import MOBILENET, PHOTOGRAPH, view_named
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
+from cocon.timelines.migrations.event_classifiers import read_classifier
 from cocon.training.source_code import extraction_code, warn_of_changed_plugins
 
 log = logging.getLogger(__name__)

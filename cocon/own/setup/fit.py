@@ -20,7 +20,6 @@ from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock, fingerprint, write_text
 from cocon.machine.exit_status import stops_postponed
-from cocon.migrations.settings import is_of_this_fit
 from cocon.own.partners.given_views import GivenViews
 from cocon.own.setup.new_project import start_project
 from cocon.text.messages import report
@@ -76,10 +75,7 @@ def trained(
         if (workdir / config.results / NAME).exists() and not (workdir / SETTINGS).exists():
             raise ConfigError(f"{workdir} has results of another run", "choose another workdir")
         arguments = fingerprint(json.dumps([recipe, sources, overrides], sort_keys=True, default=str))
-        if noted := _arguments_in(workdir / SETTINGS):
-            is_repeated = noted == arguments
-        else:
-            is_repeated = is_of_this_fit(workdir / SETTINGS, recipe, sources, overrides)
+        is_repeated = _arguments_in(workdir / SETTINGS) == arguments
         if not isinstance(videos, Path):
             shards = _former_shards(workdir, len(videos))
             is_repeated = is_repeated and bool(shards)

@@ -17,8 +17,8 @@ from typing import Any, NamedTuple
 from cocon.config.keys_read import Document
 from cocon.errors import CoConError
 from cocon.files import fingerprint, write_json
-from cocon.migrations.pretrained_clips import opened_clips
 from cocon.text.words import listed
+from cocon.workflow.records.migrations import opened_clips
 
 #: With this share of new and gone clips, the encoders are pretrained again. It is a compromise between hours
 #: of training and stale encoders; the classifier learns from all clips in any case.

@@ -8,7 +8,7 @@
 * ``gone``: the videos of a shard whose files were gone when it was written.
 * ``code``: the version of the source code, for shards and the results of neural networks.
 * ``run``: the name of the run that has made it; see :mod:`cocon.workflow.records.runs`.
-* ``fault``: why the result is out of date, if a mended fault has touched it; see :mod:`cocon.migrations`.
+* ``fault``: why the result is out of date, if a mended fault has touched it; see :mod:`cocon.corrections`.
 * ``pending``: true if a rerun of the job has been asked for, and has not finished.
 """
 

@@ -28,13 +28,11 @@ def fitted(**arguments: Any) -> dict[str, Any]:
         return yaml.safe_load(Path("run/fit.yaml").read_text())
 
 
-def choose_as_another_release(*, noted_its_arguments: bool) -> None:
+def choose_as_another_release() -> None:
     settings = Path("run/fit.yaml")
-    lines = settings.read_text().replace("mobilenet", "dinov2").splitlines(keepends=True)
-    settings.write_text("".join(lines if noted_its_arguments else lines[1:]))
+    settings.write_text(settings.read_text().replace("mobilenet", "dinov2"))
 
 
-@pytest.mark.parametrize("noted_its_arguments", [True, False])
 @pytest.mark.parametrize(
     ("first", "second", "stays"),
     [
@@ -47,10 +45,10 @@ def choose_as_another_release(*, noted_its_arguments: bool) -> None:
     ],
 )
 def test_the_choices_stay_unless_the_arguments_change(
-    first: dict[str, Any], second: dict[str, Any], stays: bool, noted_its_arguments: bool
+    first: dict[str, Any], second: dict[str, Any], stays: bool
 ) -> None:
     fitted(**first)
-    choose_as_another_release(noted_its_arguments=noted_its_arguments)
+    choose_as_another_release()
     settings = fitted(**second)
     assert ("dinov2" in settings["datasets"]["videos"]["published_models"]) == stays
     assert settings.get("recipes") == second.get("overrides", {}).get("recipes")

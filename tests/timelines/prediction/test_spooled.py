@@ -5,13 +5,13 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from cocon.migrations.event_classifiers import former_tracks
-from cocon.migrations.event_network import read_head
 from cocon.timelines.classifier.classifier import StepClassifier
 from cocon.timelines.classifier.fit import Effort, fit
 from cocon.timelines.features.components import Projection
 from cocon.timelines.features.presence import ABSENT, MOVING
 from cocon.timelines.features.tracks import Chunk, tracks_of
+from cocon.timelines.migrations.event_classifiers import former_tracks
+from cocon.timelines.migrations.event_network import read_head
 from cocon.timelines.prediction import spooled
 from cocon.timelines.prediction.spooled import SpooledRecording
 from tests.timelines.classifier.made_up import annotated

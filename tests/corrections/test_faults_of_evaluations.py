@@ -9,9 +9,9 @@ from safetensors.numpy import save_file
 
 from cocon.config import flat
 from cocon.config.load import load_settings
+from cocon.corrections.correction import StoredResult
+from cocon.corrections.faults_of_evaluations import CORRECTIONS
 from cocon.datasets.manifest import Video, write_manifest
-from cocon.migrations.correction import StoredResult
-from cocon.migrations.faults_of_evaluations import CORRECTIONS
 
 RESULTS = Path("results/mine")
 ENSEMBLE = "evaluation/cocon/ensemble/linear_split1.json"

@@ -11,11 +11,11 @@ from typing import Self
 import numpy as np
 from pydantic import Field
 
-from cocon.migrations.event_transitions import RULED_OUT, Transitions
 from cocon.timelines.classifier.curve import NEVER, Curve
 from cocon.timelines.classifier.files import Record
 from cocon.timelines.classifier.intervals import holding, merged, runs_of
 from cocon.timelines.features.presence import ABSENT
+from cocon.timelines.migrations.event_transitions import RULED_OUT, Transitions
 
 #: Rival events with fewer seconds between them are made to touch.
 _TOUCH = 0.2

@@ -1,55 +1,70 @@
 """Upgrades the records of a data set, and marks the results that a mended fault has touched.
 
 All of it is noted in memory. A run saves the records under the data set's lock, and then its file of
-defaults, which says that the upgrade is complete. No job runs before that, so after a kill at any point the
-next run comes to the same records.
+defaults, which names the corrections that it has had. No job runs before that, so after a kill at any point
+the next run comes to the same records.
 """
 
 from collections.abc import Iterator
 from pathlib import Path
 
 from cocon.config import flat, merged, nested
+from cocon.config.defaults import defaults_to_store, history_of
 from cocon.config.keys_read import Document
+from cocon.config.migrations import former_defaults
 from cocon.config.schema import Config
-from cocon.migrations import former_defaults
-from cocon.migrations.correction import StoredResult, number
-from cocon.migrations.defaults import corrected_up_to
-from cocon.migrations.first_records import first_records
-from cocon.migrations.readers_records import upgraded_record
-from cocon.versions import __version__
+from cocon.corrections.correction import StoredResult
+from cocon.corrections.first_records import first_records
+from cocon.corrections.readers_records import upgraded_record
+from cocon.corrections.table import OF_0_20, all_corrections
+from cocon.migrations.networks import WITHOUT_GLOBAL_BATCH
+from cocon.migrations.releases import number
 from cocon.workflow.records.store import FOLDER, Records, read
 
 _FIRST_WITH_RECORDS = (0, 3, 0)
+_FIRST_WITH_CORRECTIONS = (0, 20, 0)
 #: A record without one of these keys is older than the key, whatever defaults its project has taken since.
-_BEFORE_THEIR_KEYS = {"evaluation.finetune.as_authors": False, **former_defaults.WITHOUT_GLOBAL_BATCH}
+_BEFORE_THEIR_KEYS = {"evaluation.finetune.as_authors": False, **WITHOUT_GLOBAL_BATCH}
 #: where the records of trainings name the views that these have read
 _VIEWS_READ = ("extraction", "frames", "training signals")
 
 
 def upgrade(config: Config, records: Records, dataset: str) -> None:
-    """Bring the records of a data set up to today's release, in memory."""
+    """Bring the records of a data set up to today's code, in memory."""
     folder = config.results / dataset
-    release = corrected_up_to(folder) if dataset in config.datasets else None
-    if release is None or number(release) >= number(__version__):
+    history = history_of(folder) if dataset in config.datasets else None
+    if history is None:
         return
-    from cocon.migrations.corrections import CORRECTIONS  # few runs need what it imports
+    release = history.began_with
+    is_of_former_release = history.corrections is None
+    had = history.corrections or ()
+    if is_of_former_release and number(release) >= _FIRST_WITH_CORRECTIONS:
+        had = OF_0_20.split()
+    corrections = [correction for correction in all_corrections() if correction.name not in had]
+    if not (corrections or is_of_former_release):
+        return
 
     stored = {_result_of(path, folder): read(path) for path in sorted((folder / FOLDER).rglob("*.json"))}
     stored = {name: record for name, record in stored.items() if record}  # a damaged one stays as it is
     upgraded = dict(stored)
-    if number(release) < _FIRST_WITH_RECORDS:
-        upgraded = first_records(folder) | upgraded
-    upgraded |= dict(_records_of_classifiers(folder, upgraded))
-    corrections = [correction for correction in CORRECTIONS if number(release) < number(correction.release)]
+    if is_of_former_release:
+        if number(release) < _FIRST_WITH_RECORDS:
+            upgraded = first_records(folder) | upgraded
+        upgraded |= dict(_records_of_classifiers(folder, upgraded))
     for name, record in upgraded.items():
         result = StoredResult(config, dataset, name, flat(record.get("with", {})), release)
-        upgraded[name] = _in_todays_form(record, result)
+        upgraded[name] = _in_todays_form(record, result) if is_of_former_release else dict(record)
         if reasons := [correction.reason for correction in corrections if correction.touches(result)]:
             upgraded[name]["fault"] = "; ".join(dict.fromkeys(reasons))
     _mark_trainings_on_faulty_views(upgraded)
     for name, record in upgraded.items():
         if record != stored.get(name):
             records.adopt(f"{dataset}/{name}", record)
+
+
+def defaults_after_upgrade(config: Config, dataset: str) -> Document | None:
+    """Return what a data set's file of defaults holds once its records are saved, or None if it has that."""
+    return defaults_to_store(config, dataset, [correction.name for correction in all_corrections()])
 
 
 def _result_of(record: Path, folder: Path) -> str:

@@ -22,9 +22,9 @@ from cocon.files.sampled_hash import files_of_video, hash_of_files, is_sampled_w
 from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.inputs import Inputs
 from cocon.inference.archive.store import may_pass
-from cocon.migrations.signals import options_in_keys
 from cocon.shards.format import FileState
 from cocon.signals.clock import SignalFile
+from cocon.signals.options import ReadOptions
 from cocon.video import Footage
 from cocon.video.precomputed import pictures_of
 from cocon.video.series import series_in
@@ -143,3 +143,8 @@ def _are_certain_embeddings(video: Video, arrays: Arrays) -> bool:
 
 def _may_be_incomplete(reason: str) -> bool:
     return may_pass(reason) or bool(_MAY_HIDE_A_FAULT.search(reason))
+
+
+def options_in_keys(options: ReadOptions) -> list[object]:
+    """Return options in the form of 0.19.0, after which the kept results of archives are named."""
+    return [options.roles, False, options.region, True]

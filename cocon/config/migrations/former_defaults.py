@@ -7,16 +7,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from cocon.config import flat, nested
-from cocon.migrations.correction import number
+from cocon.migrations.networks import WITHOUT_GLOBAL_BATCH
+from cocon.migrations.releases import number
 
 #: Settings by dotted key.
 Values = dict[str, Any]
 
-#: What a training was made with whose record or checkpoint lacks these keys.
-WITHOUT_GLOBAL_BATCH: Values = {
-    "pretraining.stage1.global_batch_size": None,
-    "pretraining.stage2.global_batch_size": None,
-}
 #: The key of MMPose's network, whose former default has learned a part of HMDB51.
 POSE_NETWORK = "extraction.pose.mmpose.model"
 #: The defaults of the schema, by the last release that had them.

@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
+from cocon.config.defaults import history_of
 from cocon.config.load import load_settings
-from cocon.migrations import corrections, projects
-from cocon.migrations.correction import Correction
-from cocon.migrations.defaults import corrected_up_to
-from cocon.versions import __version__
+from cocon.corrections import projects
+from cocon.corrections.correction import Correction
+from cocon.corrections.table import OF_0_20, all_corrections
 from cocon.wiring.metadata import Metadata
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
@@ -21,7 +21,7 @@ from cocon.workflow.records.store import read
 from tests.releases.archives import unpacked
 
 FLOW = "shards/flow/00000.h5"
-FAULT = Correction(__version__, "its flow was upside down", lambda result: result.name == FLOW)
+FAULT = Correction("upside_down", "its flow was upside down", lambda result: result.name == FLOW)
 
 
 class Killed(BaseException):
@@ -30,7 +30,7 @@ class Killed(BaseException):
 
 @pytest.fixture(autouse=True)
 def with_one_fault(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(corrections, "CORRECTIONS", (FAULT,))
+    monkeypatch.setattr(projects, "all_corrections", lambda: [FAULT])
 
 
 def planned(dataset: str) -> Project:
@@ -71,16 +71,35 @@ def test_a_fault_marks_its_result_and_what_has_learned_from_it(tmp_path: Path, m
     assert marked == {f"{made}/{FLOW}.json", f"{made}/pretrain/cmc_sync/log.jsonl.json"}
 
 
-def test_a_project_is_examined_once_by_each_release(tmp_path: Path, monkeypatch) -> None:
+def test_a_project_is_examined_once_for_each_correction_whatever_the_release(
+    tmp_path: Path, monkeypatch
+) -> None:
     monkeypatch.chdir(unpacked("0.18.0", tmp_path))
     save(planned("clips"), "clips")
     record = Path(f"results/clips/made/{FLOW}.json")
     record.write_text(json.dumps(read(record) | {"fault": ""}))  # as after its job
     assert not planned("clips").records.fault(job_of("clips", FLOW))
-    later = Correction("0.99.0", "its flow was mirrored", FAULT.touches)
-    monkeypatch.setattr(corrections, "CORRECTIONS", (FAULT, later))
-    monkeypatch.setattr(projects, "__version__", "0.99.0")
+    later = Correction("mirrored", "its flow was mirrored", FAULT.touches)
+    monkeypatch.setattr(projects, "all_corrections", lambda: [FAULT, later])
     assert planned("clips").records.fault(job_of("clips", FLOW)) == "its flow was mirrored"
+    save(planned("clips"), "clips")
+    monkeypatch.setattr(projects, "all_corrections", lambda: [FAULT])  # an older clone forgets none
+    save(planned("clips"), "clips")
+    assert history_of(Path("results/clips")) == ("0.18.0", ["mirrored", "upside_down"])
+
+
+def test_a_project_of_0_20_gets_only_the_later_corrections(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(unpacked("0.20.0", tmp_path))
+    former = Correction("former_audit", "it has had this one", FAULT.touches)
+    monkeypatch.setattr(projects, "all_corrections", lambda: [former, FAULT])
+    assert planned("clips").records.fault(job_of("clips", FLOW)) == "its flow was upside down"
+
+
+def test_each_correction_has_a_name_of_its_own_and_keeps_it() -> None:
+    names = [correction.name for correction in all_corrections()]
+    assert all(name.isidentifier() for name in names)
+    assert len(set(names)) == len(names)
+    assert set(OF_0_20.split()) <= set(names)
 
 
 @pytest.mark.parametrize(("release", "dataset"), [("0.2.0", "mine"), ("0.14.0", "clips")])
@@ -115,7 +134,7 @@ def test_a_kill_before_any_write_leads_to_the_same_project(
         break
     assert kills > 1
     assert stored(dataset) == expected
-    assert corrected_up_to(Path("results", dataset)) == __version__
+    assert history_of(Path("results", dataset)) == (release, ["upside_down"])
 
 
 def test_records_that_cannot_be_written_leave_the_project_to_be_upgraded(tmp_path: Path, monkeypatch) -> None:

@@ -1,91 +1,62 @@
-"""Opens the file of a data set's defaults.
+"""Opens the defaults of a data set that an earlier release has begun.
 
-Up to 0.19.0 it only named the release with which the data set began. The results of 0.1.0 and 0.2.0 have no
-such file, and are recognised by their table of videos.
+In 0.20.0 their file named that release as ``corrected_up_to``, and no corrections. Up to 0.19.0 it only named
+the ``release`` with which the data set began. The results of 0.1.0 and 0.2.0 have no such file, and are
+recognised by their table of videos.
 """
 
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
-
-import yaml
 
 from cocon.config import flat, merged, nested
 from cocon.config.keys_read import Document, defaults_of
+from cocon.config.migrations import former_defaults
+from cocon.config.migrations.settings import without_retired
 from cocon.config.schema import Config, FolderDataset, Hmdb51Dataset
-from cocon.config.under_snakemake import as_snakemake_reads
-from cocon.errors import ConfigError
 from cocon.files import read_json, write_text
-from cocon.migrations import former_defaults
-from cocon.migrations.correction import number
-from cocon.migrations.settings import without_retired
+from cocon.migrations.releases import number
 from cocon.registry.protocols import STEP
 from cocon.registry.views import WHOLE
 
-FILE = "defaults.yaml"
-_SECTIONS = ("recipes", "recipe_keys", "dataset_keys")
 #: It counts for results whose file was deleted. That gives them today's defaults, and undoes no correction.
 _LAST_WITHOUT_CORRECTIONS = "0.19.0"
 
 
-def opened_defaults(folder: Path, config: Config, dataset: str = "") -> Document | None:
-    """Return the defaults of the results in a folder, as :mod:`cocon.config.defaults` stores them.
+def has_only_a_release(stored: Document) -> bool:
+    """Return whether the content of a file is of a release that did not store the defaults themselves."""
+    return "release" in stored
 
-    Args:
-        folder: the results of a data set.
-        config: the settings, with the current defaults.
-        dataset: the name of that data set, if the settings have it.
 
-    Returns:
-        The content of the file in today's form, or None if the current defaults apply.
+def named_release(stored: Document) -> str | None:
+    """Return the release that the content of a file names."""
+    return stored.get("corrected_up_to") or stored.get("release")
 
-    Raises:
-        ConfigError: the file is damaged.
-    """
-    stored = _read(folder)
-    if "corrected_up_to" in stored:
-        return in_todays_form(stored)
+
+def former_release(stored: Document, folder: Path) -> str | None:
+    """Return the release of a folder's results, given the content of their file; None if there are none."""
+    release = named_release(stored) or _release_by_tables(folder)
+    return release or (_LAST_WITHOUT_CORRECTIONS if (folder / "made").is_dir() else None)
+
+
+def unstored_defaults(stored: Document, folder: Path, config: Config, dataset: str) -> Document | None:
+    """Return the defaults of results whose file lacks them, or None if the current ones apply."""
     release = stored.get("release") or _release_by_tables(folder)
     return _of_release(release, config, dataset) if release else None
 
 
-def in_todays_form(stored: Document) -> Document:
-    """Return a data set's stored defaults without retired keys. A missing section raises ``KeyError``."""
-    defaults = {name: stored[name] for name in _SECTIONS}
-    defaults["recipe_keys"] = without_retired({"recipes": {"": stored["recipe_keys"]}})["recipes"][""]
-    return without_retired(stored | defaults)
+def without_retired_defaults(stored: Document) -> Document:
+    """Return the sections of stored defaults without retired keys. A missing one raises ``KeyError``."""
+    return {
+        "recipes": without_retired({"recipes": stored["recipes"]})["recipes"],
+        "recipe_keys": without_retired({"recipes": {"": stored["recipe_keys"]}})["recipes"][""],
+        "dataset_keys": without_retired({"datasets": {"": stored["dataset_keys"]}})["datasets"][""],
+    }
 
 
-def corrected_up_to(folder: Path) -> str | None:
-    """Return the release whose corrections a data set's results have, or None if there are no results.
-
-    For a project from before the corrections, it is the release with which the data set began.
-    """
-    stored = _read(folder)
-    release = stored.get("corrected_up_to") or stored.get("release") or _release_by_tables(folder)
-    return release or (_LAST_WITHOUT_CORRECTIONS if (folder / "made").is_dir() else None)
-
-
-def name_first_release(folder: Path) -> None:
+def name_first_release(file: Path) -> None:
     """Write down the release of results that are only recognised as long as they have no records."""
-    if not (folder / FILE).exists() and (release := _release_by_tables(folder)):
-        write_text(folder / FILE, f"release: {release}\n")
-
-
-def _read(folder: Path) -> Document:
-    """Return the content of the file, or nothing if there is none."""
-    file = folder / FILE
-    if not file.is_file():
-        return {}
-    try:
-        stored: Any = as_snakemake_reads(file)
-        number(stored.get("release") or stored["corrected_up_to"])
-        is_whole = "release" in stored or all(isinstance(stored[name], dict) for name in _SECTIONS)
-    except (yaml.YAMLError, ConfigError, TypeError, KeyError, ValueError, AttributeError):
-        is_whole = False
-    if not is_whole:
-        raise ConfigError(f"{file} is damaged", "restore it, or delete it to use the current defaults")
-    return dict(stored)
+    if not file.exists() and (release := _release_by_tables(file.parent)):
+        write_text(file, f"release: {release}\n")
 
 
 def _release_by_tables(folder: Path) -> str | None:
@@ -121,7 +92,6 @@ def _of_release(release: str, config: Config, dataset: str) -> Document:
     if section and not _keeps_pose_network(config, dataset):
         recipe_keys.pop(former_defaults.POSE_NETWORK, None)
     return {
-        "corrected_up_to": release,
         "recipes": recipes,
         "recipe_keys": nested(recipe_keys),
         "dataset_keys": dataset_keys,

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from cocon.config import flat
-from cocon.migrations.correction import StoredResult
-from cocon.migrations.readers_records import upgraded_record
+from cocon.corrections.correction import StoredResult
+from cocon.corrections.readers_records import upgraded_record
 from cocon.own.partners.placing import ClipFile
 from cocon.signals.clock import SignalFile
 from cocon.workflow.project import Project

@@ -8,10 +8,10 @@ from typing import Any
 import numpy as np
 import pytest
 
+from cocon.corrections.correction import StoredResult
+from cocon.corrections.faults_of_views import CORRECTIONS
 from cocon.inference.in_memory import write_losslessly
 from cocon.migrations.answers import corrected_answers
-from cocon.migrations.correction import StoredResult
-from cocon.migrations.faults_of_views import CORRECTIONS
 from cocon.shards import ShardWriter
 from cocon.shards.format import Codec
 from tests.tiny_published import tiny_video_model

@@ -8,13 +8,13 @@ import re
 from contextlib import suppress
 from typing import Any
 
+from cocon.corrections.correction import Correction, StoredResult
+from cocon.corrections.readers_listing import project_of
 from cocon.datasets.manifest import TEST, TRAIN, read_manifest
 from cocon.errors import CoConError
 from cocon.evaluation.audit import read_audit
 from cocon.files.checked import read_object
-from cocon.migrations.correction import Correction, StoredResult
 from cocon.migrations.evaluations import counts_training_clips
-from cocon.migrations.readers_listing import project_of
 from cocon.workflow.stages.seen import keeps_splits_whole
 
 _TABLE = re.compile(r"(summary|paper|ablation_[^/]+)\.json")
@@ -87,8 +87,20 @@ def _counts_what_was_seen(result: StoredResult) -> bool:
 
 
 CORRECTIONS = (
-    Correction("0.20.0", "its figures counted test videos that the training has seen", _counts_what_was_seen),
-    Correction("0.20.0", "its figures counted time that the encoders have seen", _counts_seen_time),
-    Correction("0.20.0", "its figures of rare classes counted training clips", _judges_classes_by_training),
-    Correction("0.20.0", "it looked for no copies among the unlabelled clips", _skipped_unlabelled_clips),
+    Correction(
+        "counts_what_was_seen",
+        "its figures counted test videos that the training has seen",
+        _counts_what_was_seen,
+    ),
+    Correction("counts_seen_time", "its figures counted time that the encoders have seen", _counts_seen_time),
+    Correction(
+        "judges_classes_by_training",
+        "its figures of rare classes counted training clips",
+        _judges_classes_by_training,
+    ),
+    Correction(
+        "skipped_unlabelled_clips",
+        "it looked for no copies among the unlabelled clips",
+        _skipped_unlabelled_clips,
+    ),
 )

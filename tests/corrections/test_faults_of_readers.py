@@ -12,12 +12,13 @@ import pytest
 
 from cocon.cli import main
 from cocon.config.load import load_settings
+from cocon.corrections import faults_of_readers
+from cocon.corrections.correction import StoredResult
 from cocon.datasets.manifest import write_manifest
 from cocon.datasets.registry import listing_of
 from cocon.migrations.answers import corrected_answers
-from cocon.migrations.correction import StoredResult
-from cocon.migrations.faults_of_readers import CORRECTIONS
 from cocon.migrations.models import upgraded_model
+from cocon.own import corrections as of_own_data
 from cocon.shards.signals import write_signals
 from cocon.signals.formats import ntu
 from cocon.signals.measures import Measures
@@ -50,7 +51,8 @@ def shard(view: str, release: str, **keys: Any) -> StoredResult:
 
 
 def reasons(result: StoredResult) -> str:
-    return "; ".join(correction.reason for correction in CORRECTIONS if correction.touches(result))
+    corrections = (*faults_of_readers.CORRECTIONS, *of_own_data.CORRECTIONS)
+    return "; ".join(correction.reason for correction in corrections if correction.touches(result))
 
 
 def store(result: StoredResult, signals: dict[str, Signal]) -> None:

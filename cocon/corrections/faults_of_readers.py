@@ -14,18 +14,18 @@ from pathlib import Path
 import numpy as np
 
 from cocon.config.schema import FolderDataset
+from cocon.corrections.correction import Correction, StoredResult
+from cocon.corrections.readers_listing import project_of
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.datasets.observed_files import ObservedFiles
 from cocon.datasets.precomputed import sampled_placements, with_precomputed
 from cocon.errors import CoConError, DatasetError, ShardError
-from cocon.migrations.correction import Correction, StoredResult
-from cocon.migrations.readers_listing import project_of
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
-from cocon.shards.format import FileState, VideoInfo
+from cocon.shards.format import VideoInfo
 from cocon.shards.signals import SignalShard
 from cocon.signals.clock import SignalFile
 from cocon.signals.formats.landmarks import holds_landmarks
@@ -34,34 +34,34 @@ from cocon.video.opening import track_of
 from cocon.video.reading import READING, Reading
 from cocon.video.series import numbered_pictures, numbers_in, series_in
 
-_RELEASE = "0.20.0"
 _SHARD = re.compile(r"shards/(?P<view>[^/]+)/(?P<number>\d+)\.h5")
 #: Times that differ by fewer seconds are the same.
 _SAME_TIME = 1e-3
 
 
-def _view_of(result: StoredResult) -> str:
+def view_of_shard(result: StoredResult) -> str:
     """Return the view of a shard, or "" for any other result."""
     match = _SHARD.fullmatch(result.name)
     return match["view"] if match else ""
 
 
-def _listing(result: StoredResult) -> Listing:
+def todays_listing(result: StoredResult) -> Listing:
+    """Return the lists of a result's data set as they are read today."""
     return project_of(result.config).lists.listing(result.dataset)
 
 
-def _rows(result: StoredResult) -> Mapping[str, VideoInfo]:
+def rows_of_shard(result: StoredResult) -> Mapping[str, VideoInfo]:
     """Return the rows of a shard by id; none if it is in a bucket, or damaged."""
     with contextlib.suppress(ShardError):
         return dict(Shard(result.path).videos)
     return {}
 
 
-def _videos(result: StoredResult) -> list[Video]:
+def videos_of_shard(result: StoredResult) -> list[Video]:
     """Return today's videos of a shard's number, without those that have come since the last run."""
     shard = int(Path(result.name).stem)
-    videos = [video for video in _listing(result).stored if video.shard(result.section.shards) == shard]
-    listed = _in_manifest(result) if result.section.form == CLIPS else _rows(result)
+    videos = [video for video in todays_listing(result).stored if video.shard(result.section.shards) == shard]
+    listed = _in_manifest(result) if result.section.form == CLIPS else rows_of_shard(result)
     return [video for video in videos if video.id in listed or not listed]
 
 
@@ -75,11 +75,11 @@ def _in_manifest(result: StoredResult) -> dict[str, Video]:
 
 def _stored_signals(result: StoredResult) -> tuple[SignalShard, ObservedFiles] | None:
     """Return a shard of tracks or a sensor with today's files, or None for any other result."""
-    view = _view_of(result)
+    view = view_of_shard(result)
     for name, observed in result.section.observed.items():
         if view == result.section.stored_view(name) and not observed.is_video:
             with contextlib.suppress(ShardError):  # a damaged one is made again anyway
-                return SignalShard(result.path.parents[1], view), _listing(result).observed[name]
+                return SignalShard(result.path.parents[1], view), todays_listing(result).observed[name]
     return None
 
 
@@ -115,7 +115,7 @@ def _has_misread_signals(result: StoredResult) -> bool:
         return False
     shard, (files, _) = stored
     if result.section.form == CLIPS:
-        clips = _in_manifest(result).keys() & {video.id for video in _listing(result).videos}
+        clips = _in_manifest(result).keys() & {video.id for video in todays_listing(result).videos}
         if not clips.isdisjoint(files.keys() ^ shard.videos.keys()):
             return True
     has_skeletons_changed = _has_misread_skeletons(result)  # they have a reason of their own
@@ -124,52 +124,14 @@ def _has_misread_signals(result: StoredResult) -> bool:
     )
 
 
-def _has_misplaced_camera(result: StoredResult) -> bool:
-    """Up to 0.12.0, a second video could be another person's, and began and ended with its clip."""
-    camera = view_named(_view_of(result)).origin if _view_of(result) else ""
-    if not (result.began_before("0.13.0") and camera in result.section.second_cameras):
-        return False
-    files = _listing(result).second_videos[camera]
-    rows = _rows(result)
-    for video in _videos(result):
-        file = files.get(video.path)
-        if rows and _has_other_partner(result, camera, video, rows.get(video.id)):
-            return True
-        if file and _is_placed_by_time(result, camera, video, file):
-            return True
-    return False
-
-
-def _has_other_partner(result: StoredResult, camera: str, video: Video, row: VideoInfo | None) -> bool:
-    seconds = _listing(result).second_videos_of(camera, [video])
-    if not (row and seconds):
-        return bool(row or seconds)
-    with reading_of(result.section, camera).applied():
-        state = FileState.on_disk(seconds[0].path)
-    return row.source.known and state.known and row.source.size != state.size
-
-
-def _is_placed_by_time(result: StoredResult, camera: str, video: Video, file: Path) -> bool:
-    """Return whether a second video is placed in a way that 0.12.0 lacked."""
-    from cocon.own.partners.cameras import offset_by_names, second_clip  # only its data sets have cameras
-
-    footage = Footage.of(file)
-    with reading_of(result.section).applied():
-        if result.section.form != CLIPS:  # the offsets that users gave have always counted
-            by_names = offset_by_names(footage.files[0], video.path, camera) or 0
-            return bool(footage.offset) and footage.offset == round(by_names, 3)
-        rate = result.section.observed[camera].rate
-        return bool(footage.offset) or second_clip(video, file, rate).span != video.span
-
-
 def _has_misplaced_pictures(result: StoredResult) -> bool:
     """Up to 0.12.0, precomputed pictures were put on the frames in their order, whatever their numbers."""
-    view = _view_of(result)
+    view = view_of_shard(result)
     if not (result.began_before("0.13.0") and view in result.section.precomputed):
         return False
-    ids = {video.id for video in _videos(result)}
+    ids = {video.id for video in videos_of_shard(result)}
     with reading_of(result.section).applied():
-        videos = with_precomputed(_listing(result).stored, result.section.precomputed)
+        videos = with_precomputed(todays_listing(result).stored, result.section.precomputed)
         placements = (sampled_placements([video], view) for video in videos if video.id in ids)
         return any(placement.is_by_number for of_video in placements for _, placement in of_video)
 
@@ -181,13 +143,13 @@ def _has_other_pictures(result: StoredResult) -> bool:
     """
     if not (result.began_before("0.13.0") and result.section.own and "videos.rows" in result.made_with):
         return False
-    if not (view := _view_of(result)):
+    if not (view := view_of_shard(result)):
         return False
     camera = view_named(view).origin
-    videos = _videos(result)
+    videos = videos_of_shard(result)
     if camera:
         is_filmed = camera in result.section.second_cameras
-        videos = _listing(result).second_videos_of(camera, videos) if is_filmed else []
+        videos = todays_listing(result).second_videos_of(camera, videos) if is_filmed else []
     reading = reading_of(result.section, camera)
     has_chosen_series = camera or result.made_with.get(f"extraction.{READING} of video.series")
     took_first = result.began_before("0.12.0") and not has_chosen_series
@@ -223,10 +185,10 @@ def _has_shifted_ranges(result: StoredResult) -> bool:
     section = result.section
     if not (result.began_before("0.6.0") and isinstance(section, FolderDataset) and section.form == CLIPS):
         return False
-    if _view_of(result):
-        videos = _videos(result)
+    if view_of_shard(result):
+        videos = videos_of_shard(result)
     elif re.fullmatch(r"(manifest|pretraining)[^/]*\.csv", result.name):
-        videos = _listing(result).videos
+        videos = todays_listing(result).videos
     else:
         return False
     former = _in_manifest(result)
@@ -236,26 +198,27 @@ def _has_shifted_ranges(result: StoredResult) -> bool:
 
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
-        _RELEASE,
+        "misread_skeletons",
         "its skeletons had furniture as an actor, or hands at the wrong depth",
         _has_misread_skeletons,
     ),
     Correction(
-        _RELEASE,
+        "misread_signals",
         "its tracks or channels were misread, or were paired or aligned wrongly with their videos",
         _has_misread_signals,
     ),
-    Correction(_RELEASE, "its second videos were paired or aligned wrongly", _has_misplaced_camera),
     Correction(
-        _RELEASE, "its images were not matched to the frames of their numbers", _has_misplaced_pictures
+        "misplaced_pictures",
+        "its images were not matched to the frames of their numbers",
+        _has_misplaced_pictures,
     ),
     Correction(
-        _RELEASE,
+        "other_pictures",
         "it had another series or track than the one in colour, or its images in the wrong order",
         _has_other_pictures,
     ),
     Correction(
-        _RELEASE,
+        "shifted_ranges",
         "the times of its table were counted from the first picture, and not as a player shows them",
         _has_shifted_ranges,
     ),

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any
 
 from cocon.config.schema import Hmdb51Dataset
+from cocon.corrections.correction import Correction, StoredResult
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError, ShardError
 from cocon.files.hub import find_weights, model_files
-from cocon.migrations.correction import Correction, StoredResult
 from cocon.migrations.extraction import has_sampled_borders
 from cocon.registry.published_models import PINNED, is_of_student
 from cocon.registry.views import PHOTOGRAPH, view_named
@@ -218,33 +218,37 @@ def _has_poses_of_learned_videos(result: StoredResult) -> bool:
 
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
-        "0.20.0",
+        "lost_sampled_borders",
         "borders were judged on 12 frames of a video, which can cut off a person",
         _has_lost_sampled_borders,
     ),
     Correction(
-        "0.20.0",
+        "rounded_first_layers",
         "the first layers of the pretrained model were rounded to int8, which distorts plain pictures",
         _has_rounded_first_layers,
     ),
-    Correction("0.20.0", "VideoMAE lacked its last norm", _lacks_pooled_norm),
+    Correction("lacks_pooled_norm", "VideoMAE lacked its last norm", _lacks_pooled_norm),
     Correction(
-        "0.20.0",
+        "lacks_own_processor",
         "the pretrained model did not get its pixel values from its own image processor",
         _lacks_own_processor,
     ),
     Correction(
-        "0.20.0",
+        "frozen_a_subject",
         "skip_unchanged has dropped the motion of a small subject, as if that were a clock",
         _has_frozen_a_subject,
     ),
     Correction(
-        "0.20.0",
+        "flow_of_too_few_levels",
         "a small video made tvl1_opencv miss fast motion in the larger ones after it",
         _has_flow_of_too_few_levels,
     ),
-    Correction("0.20.0", "an intact video was taken for damaged", _calls_intact_video_damaged),
     Correction(
-        "0.20.0", "the network of its poses had learned from videos of HMDB51", _has_poses_of_learned_videos
+        "calls_intact_video_damaged", "an intact video was taken for damaged", _calls_intact_video_damaged
+    ),
+    Correction(
+        "poses_of_learned_videos",
+        "the network of its poses had learned from videos of HMDB51",
+        _has_poses_of_learned_videos,
     ),
 )

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from cocon.corrections.correction import StoredResult
+from cocon.corrections.faults_of_figures import CORRECTIONS
 from cocon.datasets.manifest import Video, write_manifest
-from cocon.migrations.correction import StoredResult
-from cocon.migrations.faults_of_figures import CORRECTIONS
 from tests.workflow.conftest import config_with, write_table
 
 RESULTS = Path("results/mine")

@@ -1,6 +1,6 @@
 """The corrections of how the encoders of plugins, and their methods, were pretrained."""
 
-from cocon.migrations.correction import Correction, StoredResult
+from cocon.corrections.correction import Correction, StoredResult
 from cocon.registry.pretrainings import PRESETS
 from cocon.registry.views import view_named
 
@@ -33,6 +33,12 @@ def _waited_for_another_term(result: StoredResult) -> bool:
 
 
 CORRECTIONS = (
-    Correction("0.20.0", "the frozen weights of the plugin's encoder have drifted", _has_frozen_weights),
-    Correction("0.20.0", "the plugin's method was trained without cooperation", _waited_for_another_term),
+    Correction(
+        "frozen_weights", "the frozen weights of the plugin's encoder have drifted", _has_frozen_weights
+    ),
+    Correction(
+        "waited_for_another_term",
+        "the plugin's method was trained without cooperation",
+        _waited_for_another_term,
+    ),
 )

@@ -7,10 +7,10 @@ converted only if today's reading of the files gives it again, so a changed file
 from dataclasses import replace
 from typing import Any
 
+from cocon.corrections.correction import StoredResult
+from cocon.corrections.readers_listing import project_of
 from cocon.datasets.known.files import whole_id
 from cocon.files import fingerprint
-from cocon.migrations.correction import StoredResult
-from cocon.migrations.readers_listing import project_of
 from cocon.registry.views import SIGNAL
 from cocon.signals.clock import SignalFile
 from cocon.workflow.project import Project

@@ -1,7 +1,7 @@
 """Opens the classifier of timelines, ``events.npz``, and the decoding in a file of scores.
 
 Those of 0.6.0 to 0.8.0 keep their own methods, since no conversion gives their answers: see
-:mod:`cocon.migrations.event_decoding` and :mod:`cocon.migrations.event_network`.
+:mod:`cocon.timelines.migrations.event_decoding` and :mod:`cocon.timelines.migrations.event_network`.
 """
 
 import json
@@ -10,11 +10,11 @@ from dataclasses import replace
 
 import numpy as np
 
-from cocon.migrations.event_decoding import FormerDecoding
-from cocon.migrations.event_network import read_head
 from cocon.timelines.classifier.classifier import StepClassifier
 from cocon.timelines.classifier.decoding import Decoder, Decoding
 from cocon.timelines.features.tracks import Chunk, Track, joined_frames
+from cocon.timelines.migrations.event_decoding import FormerDecoding
+from cocon.timelines.migrations.event_network import read_head
 
 #: The values that 0.6.0 did not store. Files of 0.7.0 lack only the last three.
 _UNSTORED = {

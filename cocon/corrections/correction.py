@@ -6,11 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from cocon.config.schema import Config, Dataset
-
-
-def number(release: str) -> tuple[int, ...]:
-    """Convert a release to a tuple of integers, by which 0.10.0 sorts after 0.9.0."""
-    return tuple(map(int, str(release).split(".")))
+from cocon.migrations.releases import number
 
 
 @dataclass(frozen=True)
@@ -49,15 +45,14 @@ class StoredResult:
 
 @dataclass(frozen=True)
 class Correction:
-    """A fault that a release has mended.
+    """A fault that has been mended.
 
     Attributes:
-        release: the first release that corrects finished results. A project is examined once, when that
-            release or a later one first opens it.
+        name: what a project stores once it has been examined, which happens only once. It never changes.
         reason: what was wrong, which the plan prints after the name of the result.
         touches: whether the fault has touched a result. The jobs that read the result follow by themselves.
     """
 
-    release: str
+    name: str
     reason: str
     touches: Callable[[StoredResult], bool]

@@ -8,11 +8,11 @@ from typing import Any, NamedTuple
 
 from cocon.config.keys_read import mirror_settings
 from cocon.config.schema import Finetune, Recipe
+from cocon.corrections.correction import Correction, StoredResult
 from cocon.datasets.label_counts import are_unequal
 from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, read_manifest
 from cocon.errors import CoConError
 from cocon.files.checked import read_object
-from cocon.migrations.correction import Correction, StoredResult
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLES, view_named
 
@@ -176,18 +176,28 @@ def _exports_other_encoders(result: StoredResult) -> bool:
 
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
-        "0.20.0",
+        "former_classifier",
         "its classifier neglected rare classes or dropped views; choose your threshold again",
         _has_former_classifier,
     ),
-    Correction("0.20.0", "its fine-tuning neglected rare classes", _is_unbalanced_fine_tuning),
-    Correction("0.20.0", "its checks of labels and scenes have been corrected", _is_former_audit),
-    Correction("0.20.0", "its intervals ignored the groups of the test videos", _has_narrow_intervals),
-    Correction("0.20.0", "it was mirrored although flips are turned off", _is_mirrored_against_settings),
     Correction(
-        "0.20.0",
+        "unbalanced_fine_tuning", "its fine-tuning neglected rare classes", _is_unbalanced_fine_tuning
+    ),
+    Correction("former_audit", "its checks of labels and scenes have been corrected", _is_former_audit),
+    Correction(
+        "narrow_intervals", "its intervals ignored the groups of the test videos", _has_narrow_intervals
+    ),
+    Correction(
+        "mirrored_against_settings",
+        "it was mirrored although flips are turned off",
+        _is_mirrored_against_settings,
+    ),
+    Correction(
+        "tested_on_unseen_mirror_images",
         "its ten crops were mirrored although its training was not",
         _is_tested_on_unseen_mirror_images,
     ),
-    Correction("0.20.0", "it does not have the encoders of pretrain_on", _exports_other_encoders),
+    Correction(
+        "exports_other_encoders", "it does not have the encoders of pretrain_on", _exports_other_encoders
+    ),
 )

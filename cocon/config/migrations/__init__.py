@@ -1,0 +1,1 @@
+"""Opens the settings and the defaults that earlier releases have stored."""

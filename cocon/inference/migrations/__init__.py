@@ -1,0 +1,1 @@
+"""Opens the pickles and the kept results that earlier releases have stored."""

@@ -1,0 +1,1 @@
+"""Opens the classifiers of timelines that earlier releases have stored."""
