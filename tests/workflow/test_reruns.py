@@ -255,7 +255,9 @@ def test_status_follows_a_run_and_nothing_is_to_be_done_after_cleaning(
     (status,) = json.loads(capsys.readouterr().out)
     assert {status["state"], *(stage["state"] for stage in status["stages"])} == {"done"}
     (results,) = status["results"]
-    assert (results["is_complete"], results["rows"]) == (False, [json.loads(Path(TARGET).read_text())])
+    row = json.loads(Path(TARGET).read_text())
+    del row["note"]
+    assert (results["is_complete"], results["rows"]) == (False, [row])
 
     project.run("results/mine/pretrain/cocon/rgb.safetensors")
     assert main(["clean", "--delete"]) == 0
