@@ -33,6 +33,11 @@ _SIDE = 32  # px
 _CANDIDATES = 5
 _CANDIDATE_SIMILARITY = 0.6
 _MIN_OVERLAP = 0.75  # the share of the shorter video that must be compared
+#: The texture of a plain background is mostly the encoder's noise. So less of it has to match where the
+#: motion is clear, in squared grey levels, and nearly the same.
+_PLAIN_TEXTURE = 0.5
+_CLEAR_MOTION = 1.0
+_SAME_MOTION = 0.97
 _QUERIES_AT_ONCE = 128
 _MANY = 500  # from so many queries on, the search takes seconds, and shows its progress
 _NOISE = 2.0  # grey levels: fainter texture does not survive compression
@@ -97,10 +102,7 @@ def find_copies(
         return
     if sketches is None:
         sketches = {video: sketch(frames) for side in (queries, gallery) for video, frames in side.items()}
-    nearest = _candidates(list(queries), list(gallery), sketches)
-    if len(queries) >= _MANY:
-        nearest = progress_of(nearest, len(queries), COMPARING)
-    for video, candidates in nearest:
+    for video, candidates in candidates_of(list(queries), list(gallery), sketches):
         for other, is_mirrored in candidates:
             query_THW = queries[video][..., ::-1] if is_mirrored else queries[video]
             score = similarity(query_THW, gallery[other], exact_from=COPY_SIMILARITY)
@@ -108,10 +110,17 @@ def find_copies(
                 yield video, other, score
 
 
-def _candidates(
+def candidates_of(
     query_ids: Sequence[str], gallery_ids: Sequence[str], sketches: Mapping[str, np.ndarray]
 ) -> Iterator[tuple[str, list[tuple[str, bool]]]]:
-    """Yield each query with the videos whose sketches are like its own, and whether they mirror it."""
+    """Yield each query with the few videos whose sketches are like its own, and whether they mirror it."""
+    nearest = _nearest(query_ids, gallery_ids, sketches)
+    return progress_of(nearest, len(query_ids), COMPARING) if len(query_ids) >= _MANY else nearest
+
+
+def _nearest(
+    query_ids: Sequence[str], gallery_ids: Sequence[str], sketches: Mapping[str, np.ndarray]
+) -> Iterator[tuple[str, list[tuple[str, bool]]]]:
     gallery_GD = np.stack([sketches[video].ravel() for video in gallery_ids])
     count = min(_CANDIDATES + 1, len(gallery_ids))  # one may be the query itself
     for start in range(0, len(query_ids), _QUERIES_AT_ONCE):
@@ -172,7 +181,15 @@ def _aligned_similarity(a_THW: np.ndarray, b_THW: np.ndarray, exact_from: float)
     if of_motion < exact_from:
         return of_motion
     textures = [texture_of(x[:: max(1, len(x) // SKETCH_FRAMES)]) for x in details]
-    return min(of_motion, _correlation(textures[0], textures[1], 1e-6))
+    of_texture = _correlation(textures[0], textures[1], 1e-6)
+    if of_motion >= _SAME_MOTION and of_texture >= _PLAIN_TEXTURE and motions[0].var() > _CLEAR_MOTION:
+        return of_motion
+    return min(of_motion, of_texture)
+
+
+def has_motion(signature_THW: np.ndarray) -> bool:
+    """Return whether the details of a signature move, so that they can tell it from others of its scene."""
+    return bool(details_of(signature_THW.astype(np.float32)).var(0).mean() > _STILL)
 
 
 def details_of(x_THW: np.ndarray) -> np.ndarray:

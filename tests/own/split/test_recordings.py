@@ -11,7 +11,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from benchmarks.video_files import write
 from cocon.datasets.findings import check_videos
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.datasets.ranges import overlapping
@@ -22,6 +21,7 @@ from cocon.own.tables.inputs import videos_from
 from cocon.text.times import parse_time
 from cocon.video import Span
 from tests.datasets.cases import dataset, put, refusal, section, zipped
+from tests.video_files import write
 
 SPANS = st.lists(st.tuples(st.integers(0, 30), st.integers(1, 9)), max_size=6)
 
@@ -107,10 +107,10 @@ def test_copies_stay_on_one_side(tmp_path: Path, caplog: pytest.LogCaptureFixtur
     for seed in range(8):
         video(first := tmp_path / "ab"[seed % 2] / f"{seed}.mp4", seed, 10)
         shutil.copy(first, first.with_stem(str(10 + seed)))
-    rows = table_from_folder(tmp_path, by_content=True).rows
+    rows = table_from_folder(tmp_path, is_written=True).rows
     assert len({(Path(row.video).stem[-1], row.group, row.split) for row in rows}) == 8
     assert {row.label for row in rows if row.split == "test"} == {"a", "b"}
-    assert [line for line in caplog.messages if line.startswith("read ")] == ["read 16 of 16 videos"]
+    assert [line for line in caplog.messages if line.startswith("read ")] == ["read 8 of 8 videos"]
 
 
 def test_a_workbook_gives_what_its_author_sees(tmp_path: Path) -> None:
