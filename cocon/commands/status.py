@@ -119,8 +119,6 @@ def _results(results: Document) -> Iterator[str]:
         first = min(rows, key=lambda row: (row.task.seed, len(row.task.split), row.task.split)).task
         rows = grouped(rows, lambda row: (row.task.seed, row.task.split))[first.seed, first.split]
         heading += f" These are of split {first.split} and seed {first.seed}."
-        if results["may_count_copies"]:
-            heading += " They still count test clips that are copies of training clips, if there are any."
         yield wrapped([heading], terminal_width())
     if rows:
         yield format_tables(rows, terminal_width())

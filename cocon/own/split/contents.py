@@ -3,7 +3,6 @@
 import os
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
@@ -11,7 +10,6 @@ from pathlib import Path
 import numpy as np
 
 from cocon.config.schema import Dataset, FolderDataset
-from cocon.datasets.copies import candidates_of
 from cocon.datasets.digests import Digests
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import digest_of, fingerprint_of
@@ -20,21 +18,18 @@ from cocon.datasets.scenes import distinct_scenes
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
 from cocon.files.absent_videos import is_absent, measured
-from cocon.machine.host import available_cores
+from cocon.own.split.comparing import Comparer
 from cocon.own.split.links import connected
-from cocon.own.split.looks import Look, are_copies, look_of, window
+from cocon.own.split.looks import Look
 from cocon.own.split.memory import memory_of
 from cocon.shards.format import FileState
 from cocon.signals.clock import SignalFile
 from cocon.signals.recordings import signal_at
-from cocon.text.progress import READING, progress_of
 from cocon.video import Footage
 from cocon.video.reading import current_reading
 
 #: Comparing more videos would take too much time and memory. Only equal files are then recognised.
 MAX_COMPARED = 20_000
-#: Progress is logged rarely, since only a few seconds of each video are decoded.
-_MIN_PROGRESS_STEP = 100
 
 
 class Contents:
@@ -55,8 +50,7 @@ class Contents:
         self._reading = reading_of(settings) if settings else current_reading()
         folder = settings.videos if isinstance(settings, FolderDataset) else Path()
         self._memory = memory_of(folder, self._reading)
-        self._has_news = False
-        self._windows: dict[tuple[str, float], np.ndarray] = {}
+        self._comparer = Comparer(self._memory, self._reading)
 
     @cached_property
     def families(self) -> list[int]:
@@ -78,9 +72,7 @@ class Contents:
         position_of = {self._content_of[self._files[position]]: position for position in self._pictured}
         names = sorted(position_of)
         if len(names) > 2 and self._memory.scenes[0] != digest_of(names):
-            colours_ND = np.array(
-                [self._look(self._files[position_of[name]]).colours_D for name in names], "f"
-            )
+            colours_ND = np.array([self._look(position_of[name]).colours_D for name in names], np.float32)
             self._memory.scenes = digest_of(names), distinct_scenes(colours_ND)
             self._memory.save()
         pairs = self._memory.scenes[1] if len(names) > 2 else []
@@ -88,7 +80,7 @@ class Contents:
 
     def colours(self) -> np.ndarray:
         """Return the colour histogram of each video, (N, D); zeros for one that shows no scene."""
-        rows = {position: self._look(self._files[position]).colours_D for position in self._pictured}
+        rows = {position: self._look(position).colours_D for position in self._pictured}
         colours_ND = np.zeros((len(self._files), max(map(len, rows.values()), default=1)), np.float32)
         for position, colours_D in rows.items():
             colours_ND[position] = colours_D
@@ -96,7 +88,7 @@ class Contents:
 
     def digests(self) -> dict[str, np.ndarray]:
         """Return, by id, the digest of each video that has one. It outlasts the file."""
-        looks = {self._videos[position].id: self._look(self._files[position]) for position in self._pictured}
+        looks = {self._videos[position].id: self._look(position) for position in self._pictured}
         return {name: look.digest_G for name, look in looks.items() if look.digest_G.any()}
 
     def copies_of(self, digests_ND: Sequence[np.ndarray], ids: Collection[str]) -> set[str]:
@@ -106,7 +98,7 @@ class Contents:
         return {
             self._videos[position].id
             for position in asked
-            if originals.has_original_of(self._window(self._files[position], 0.0))
+            if originals.has_original_of(self._comparer.window(self._files[position], 0.0))
         }
 
     @cached_property
@@ -122,9 +114,11 @@ class Contents:
         if self._settings and self._settings.observed:
             from cocon.own.partners.observed import partner_files  # it loads all readers
 
-            for path, partners in partner_files(self._settings, self._videos).items():
+            partners_by_path = partner_files(self._settings, self._videos)
+            for location, pieces in parts.items():
+                partners = partners_by_path.get(Path(location), {})
                 self._signals |= {str(file): signal for file, signal in partners.items() if signal}
-                parts[str(path)] += [piece for file in partners for piece in _with_pieces(str(file))]
+                pieces += [piece for file in partners for piece in _with_pieces(str(file))]
         return parts
 
     @cached_property
@@ -139,8 +133,10 @@ class Contents:
             path = os.path.abspath(file)
             noted = self._memory.contents.get(path)
             if not noted or (noted[0], noted[1]) != (size, modified):
+                if os.path.exists(file) and not os.access(file, os.R_OK):  # it may show something later
+                    continue
                 noted = self._memory.contents[path] = size, modified, _content_name(file, size)
-                self._has_news = True
+                self._memory.has_news = True
             contents[file] = noted[2]
         return contents
 
@@ -152,71 +148,17 @@ class Contents:
             return {}
         memory = self._memory
         try:
-            self._decode({content: file for file, content in videos.items()})
+            self._comparer.decode({content: file for file, content in videos.items()})
             decoded = {file: content for file, content in videos.items() if memory.shows_something[content]}
-            self._compare({content: file for file, content in decoded.items()})
+            self._comparer.compare({content: file for file, content in decoded.items()})
         finally:  # an interrupted listing goes on from here
-            if self._has_news:
+            if memory.has_news:
                 memory.save()
-        self._windows.clear()
         return decoded
 
-    def _decode(self, files: Mapping[str, str]) -> None:
-        """Note the looks of the new ones among some contents, given a file of each."""
-        new = [content for content in files if content not in self._memory.shows_something]
-        if not new:
-            return
-        self._has_news = True
-        threads = ThreadPoolExecutor(available_cores())
-        try:
-            jobs = [threads.submit(self._look_of, files[content]) for content in new]
-            done = progress_of((job.result() for job in jobs), len(new), READING, min_step=_MIN_PROGRESS_STEP)
-            for (look, beginning_THW), content in zip(done, new, strict=True):
-                self._memory.shows_something[content] = look is not None
-                if look:
-                    self._memory.looks[content] = look
-                    self._windows[files[content], 0.0] = beginning_THW
-        finally:
-            threads.shutdown(cancel_futures=True)
-
-    def _compare(self, files: Mapping[str, str]) -> None:
-        """Note of which others the new ones among some contents are copies, given a file of each."""
-        new = sorted(files.keys() - self._memory.copies.keys())
-        if not new:
-            return
-        self._has_news = True
-        looks = {content: self._look(files[content]) for content in sorted(files)}
-        copies: dict[str, list[str]] = {content: [] for content in new}
-        compared = set()
-        for number, queries in enumerate([new, [content for content in new if looks[content].seconds]]):
-            sketches = {content: look.sketches_W2HW[number].astype("f") for content, look in looks.items()}
-            for content, candidates in candidates_of(queries, list(looks), sketches):
-                for other, is_mirrored in candidates:
-                    pair = frozenset([content, other])
-                    seconds = min(looks[content].seconds, looks[other].seconds)
-                    if pair not in compared and are_copies(
-                        files[content], files[other], seconds, self._window, is_mirrored=is_mirrored
-                    ):
-                        copies[content].append(other)
-                    compared.add(pair)
-        self._memory.copies |= copies
-
-    def _window(self, file: str, start: float) -> np.ndarray:
-        if (file, start) not in self._windows:
-            with self._reading.applied():
-                self._windows[file, start] = window(file, start)
-        return self._windows[file, start]
-
-    def _look_of(self, file: str) -> tuple[Look | None, np.ndarray]:
-        with self._reading.applied():
-            return look_of(file)
-
-    def _look(self, file: str) -> Look:
-        """Return the look of a video that shows something, also if the cache has been emptied meanwhile."""
-        content = self._content_of[file]
-        if content not in self._memory.looks and (look := self._look_of(file)[0]):
-            self._memory.looks[content] = look
-        return self._memory.looks[content]
+    def _look(self, position: int) -> Look:
+        file = self._files[position]
+        return self._comparer.look(self._content_of[file], file)
 
     @cached_property
     def _keys(self) -> dict[str, list[tuple[str]]]:
@@ -250,7 +192,7 @@ class Contents:
             return file in self._signals and _is_constant(self._signals[file])
         content = self._content_of[file]
         if content not in self._memory.shows_something:
-            self._decode({content: file})
+            self._comparer.decode({content: file})
         return not self._memory.shows_something[content]
 
 

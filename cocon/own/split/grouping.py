@@ -57,7 +57,7 @@ def find_groups(clips: Sequence[Clip], contents: Contents, *, are_recordings: bo
         are_recordings: whether they are ranges or whole recordings. Their labels then say nothing about their
             files, and their scenes do not count, since a lab's camera shows the same one in all.
     """
-    groups = _Groups(clips)
+    groups = _Groups(clips, connected(filter(None, [clip.video.group, clip.former]) for clip in clips))
     if not all(Known.SETTLED in clip.known or Known.GIVEN in clip.known for clip in clips):
         for a, b in _relatives([clip.video for clip in clips], contents):
             groups.join_unless(a, b, both=Known.GIVEN | Known.IN_PATH | Known.SETTLED)
@@ -100,10 +100,10 @@ def joining_files(settings: Dataset, videos: Sequence[Video]) -> list[tuple[Vide
 
 
 class _Groups(Sets):
-    """The groups of some clips while they are joined."""
+    """The groups of some ``clips`` while they are joined."""
 
-    def __init__(self, clips: Sequence[Clip]) -> None:
-        super().__init__(connected(filter(None, [clip.video.group, clip.former]) for clip in clips))
+    def __init__(self, clips: Sequence[Clip], firsts: Sequence[int]) -> None:
+        super().__init__(firsts)
         self._clips = clips
         self._known: dict[int, Known] = defaultdict(lambda: Known.NOTHING)
         for clip, first in zip(clips, self.first, strict=True):
@@ -125,13 +125,6 @@ class _Groups(Sets):
     def has_open_ones(self) -> bool:
         """Return whether any group is neither given nor settled."""
         return not all(self._known[first] & (Known.GIVEN | Known.SETTLED) for first in self.members)
-
-    def copy(self) -> "_Groups":
-        """Return the same groups, which can be joined without a change of these."""
-        groups = _Groups(self._clips)
-        Sets.__init__(groups, self.first)
-        groups._known = self._known.copy()
-        return groups
 
     def names(self) -> list[str]:
         """Return the group of each clip. It keeps the best known name of any of its clips."""
@@ -177,7 +170,7 @@ def _recordings(clips: Sequence[Clip], are_recordings: bool) -> Iterator[list[in
 
 def _scenes(clips: Sequence[Clip], groups: _Groups, contents: Contents) -> list[tuple[int, int]]:
     """Return the pairs of clips that their scenes join. No scene has more than half of all clips."""
-    scenes = groups.copy()
+    scenes = _Groups(clips, groups.first)
     for a, b in contents.scene_pairs():
         if 2 * (scenes.size(a) + scenes.size(b)) <= len(clips):
             scenes.join_unless(a, b, both=Known.GIVEN | Known.SETTLED)

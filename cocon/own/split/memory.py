@@ -31,6 +31,7 @@ class Memory:
         shows_something: whether each content that has been decoded has a look.
         copies: for each content that has been compared, those of which it is a copy.
         scenes: a fingerprint of the contents that were last compared by their colours, and their close pairs.
+        has_news: whether anything has been added since it was saved.
     """
 
     def __init__(self, path: Path) -> None:
@@ -42,6 +43,7 @@ class Memory:
         self.shows_something: dict[str, bool] = findings.get("shows_something", {})
         self.copies: dict[str, list[str]] = findings.get("copies", {})
         self.scenes: tuple[str, list[tuple[int, int]]] = findings.get("scenes", ("", []))
+        self.has_news = False
 
     @cached_property
     def looks(self) -> dict[str, Look]:
@@ -53,6 +55,7 @@ class Memory:
 
     def save(self) -> None:
         """Write the file, unless the cache is read-only."""
+        self.has_news = False
         if not self.looks:
             return
         names = ("contents", "shows_something", "copies", "scenes")

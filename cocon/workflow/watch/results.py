@@ -29,14 +29,12 @@ class Results:
         rows: its accuracies. A finished ablation has none here, but in its table.
         tables: the files of its finished tables.
         planned: the number of rows that it is going to have; None if it is complete.
-        may_count_copies: whether the rows may still count test clips that are copies of training clips.
     """
 
     dataset: str
     rows: Sequence[Result]
     tables: Sequence[str] = ()
     planned: int | None = None
-    may_count_copies: bool = False
 
 
 def results_of(run: Run) -> Iterator[Results]:
@@ -53,7 +51,7 @@ def results_of(run: Run) -> Iterator[Results]:
         elif gate := run.gates.get(dataset):
             metrics = [job for job in its_jobs if job.rule in METRICS_RULES]
             if rows := _rows_so_far(metrics, gate):
-                yield Results(dataset, rows, planned=len(metrics), may_count_copies="leave_out" in gate)
+                yield Results(dataset, rows, planned=len(metrics))
 
 
 def _final_rows(tables: Sequence[Entry]) -> list[Result]:

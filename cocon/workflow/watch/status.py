@@ -52,7 +52,6 @@ def status_of(run: Run) -> dict[str, Any]:
                 "dataset": results.dataset,
                 "is_complete": results.planned is None,
                 "planned_rows": results.planned,
-                "may_count_copies": results.may_count_copies,
                 "tables": list(results.tables),
                 "rows": [row.row() for row in results.rows],
             }

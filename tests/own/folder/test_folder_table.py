@@ -99,7 +99,7 @@ def test_a_recording_that_gives_most_of_a_class_is_not_divided(
 def test_tracks_are_grouped_by_their_names_and_not_decoded(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stem: str, groups: int, suffix: str
 ) -> None:
-    monkeypatch.delattr("cocon.own.split.contents.look_of")
+    monkeypatch.delattr("cocon.own.split.comparing.look_of")
     for label, rec, n in product(("sit", "walk"), range(3), range(5)):
         name = f"{label}/{stem.format(label=label, rec=rec, n=n)}{suffix}"
         put(tmp_path / name, name)

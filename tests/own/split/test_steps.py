@@ -246,6 +246,11 @@ def test_a_second_listing_reads_no_video(monkeypatch: pytest.MonkeyPatch) -> Non
         film(Path(f"videos/{CLASSES[number % 2]}/{number}.mp4"), str(number), room=1 + number // 2)
     first = list_videos(dataset())
     memory._opened.cache_clear()
-    for reader in ("look_of", "window", "fingerprint_of", "distinct_scenes"):
-        monkeypatch.delattr(f"cocon.own.split.contents.{reader}")
+    for reader in (
+        "comparing.look_of",
+        "comparing.window",
+        "contents.fingerprint_of",
+        "contents.distinct_scenes",
+    ):
+        monkeypatch.delattr(f"cocon.own.split.{reader}")
     assert list_videos(dataset()) == first
