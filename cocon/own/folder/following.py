@@ -48,7 +48,8 @@ from cocon.own.folder.new_clips import (
 )
 from cocon.own.labels.cells import manifest_cells
 from cocon.own.split.grouping import joined_groups
-from cocon.own.tables.columns import EMPTY, Row, column_of_persons, split_number
+from cocon.own.tables.columns import EMPTY, Row, split_number
+from cocon.own.tables.group_column import column_of_persons
 from cocon.text.decoding import from_windows_1252
 from cocon.text.words import counted, listed
 

@@ -42,10 +42,10 @@ from cocon.own.tables.columns import (
     COLUMNS,
     PROJECT,
     Row,
-    name_groups,
     read_rows,
     split_number,
 )
+from cocon.own.tables.group_column import name_groups
 from cocon.own.tables.ranges import with_ranges
 from cocon.own.tables.split_column import name_flagged_split, role_in_cell
 from cocon.own.tables.time_columns import RangeColumns, range_columns
@@ -203,7 +203,7 @@ def open_labels(settings: FolderDataset, path: Path) -> Iterator[Table]:
         )
     with TrainingReader.of_dataset(settings).open(path, [settings.videos]) as table:
         need_videos_and_labels(table)
-        name_groups(table)
+        name_groups(table, but=settings.columns.names)
         if not (settings.folds or settings.follow_folders):
             name_flagged_split(table)
         yield table

@@ -4,12 +4,12 @@ import contextlib
 from collections.abc import Collection, Mapping, Sequence
 
 from cocon.datasets.label_sets import SEPARATOR, cell_of, class_named
-from cocon.datasets.manifest import role_of
+from cocon.datasets.manifest import TRAIN, role_of
 from cocon.errors import DatasetError
 from cocon.own.tables.columns import COLUMNS, EMPTY, split_number, to_type
 from cocon.own.tables.time_columns import range_columns
 from cocon.text.tables import Table
-from cocon.text.words import listed
+from cocon.text.words import listed, look_alike
 
 #: The label of a row in which a class has neither yes nor no.
 UNDECIDED = "?"
@@ -57,7 +57,18 @@ def class_columns(table: Table, *, is_strict: bool = True) -> list[str]:
             "write 0 or 1; if it is no class, name the classes, each with --column label=NAME",
         )
     marked = [column for column in marked if column not in with_strays]
-    return marked if len(marked) > 1 else []
+    classes = {*marked, *_class_of_trains(table, rows, marked)}
+    return [column for column in table.columns if column in classes] if len(classes) > 1 else []
+
+
+def refuse_unclear_train(table: Table, classes: Sequence[str]) -> None:
+    """Raise DatasetError if a column ``train`` beside those of classes may be a class or the split."""
+    flags = _lone_train(table, table.peek().values())
+    if flags and flags[0] not in classes:
+        raise DatasetError(
+            f"{table.place}: the column '{flags[0]}' may mark a class, or the videos to train on",
+            f"for a class, add {to_type('label', *flags, *classes)}; for the split, rename it to is_train",
+        )
 
 
 def columns_of_classes(table: Table, classes: Collection[str]) -> list[str]:
@@ -151,6 +162,18 @@ def _other_columns(table: Table, rows: _Rows) -> list[str]:
             are_classes = _is_marked(rows, times.start) and has_marks(rows, times.end)
             taken += [] if are_classes else pair
     return [column for column in table.columns if column not in taken]
+
+
+def _lone_train(table: Table, rows: _Rows) -> list[str]:
+    """Return a column ``train`` of yes and no, unless one such as ``test`` shows that it is the split."""
+    flags = [column for column in table.columns if role_of(column) and _is_marked(rows, column)]
+    return flags if list(map(look_alike, flags)) == [TRAIN] else []
+
+
+def _class_of_trains(table: Table, rows: _Rows, classes: Sequence[str]) -> list[str]:
+    """Return a column ``train`` if it marks no row of another class, and so cannot be the split."""
+    labelled = [row for row in rows if any(row[name].lower() in _ALL_YES for name in classes)]
+    return [column for column in _lone_train(table, rows) if labelled and not _is_marked(labelled, column)]
 
 
 def _tells_split_or_group(column: str) -> bool:

@@ -1,7 +1,7 @@
 """Joins the rows of one clip, and refuses labels that contradict each other."""
 
 import unicodedata
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,6 +11,7 @@ from cocon.errors import DatasetError
 from cocon.own.labels.cells import combined_labels
 from cocon.own.labels.doubts import advice_to_separate
 from cocon.own.tables.columns import Row
+from cocon.own.tables.group_column import without_padding
 
 
 def merge_repeated(videos: Sequence[Video]) -> list[Video]:
@@ -84,6 +85,8 @@ def check_one_label(videos: Sequence[Video], *, literal: bool = False, hint: str
 def spell_alike(rows: Sequence[Row], column: str, source: Path) -> None:
     """Unify, in place, the values of a column that differ only in their Unicode form.
 
+    Groups may also differ in the zeros of a number.
+
     Args:
         rows: the rows of a table.
         column: "label" or "group".
@@ -112,6 +115,22 @@ def spell_alike(rows: Sequence[Row], column: str, source: Path) -> None:
                 f"write one {'class' if column == 'label' else column} in one way everywhere",
             )
     replacements = {word: composed for composed, words in forms.items() if len(words) > 1 for word in words}
+    if column == "group":
+        replacements |= _with_numbers_alike(forms, file_stems)
     if replacements:
         for _, row in rows:
             row[column] = replacements.get(row[column], row[column])
+
+
+def _with_numbers_alike(forms: Mapping[str, set[str]], file_stems: set[str]) -> dict[str, str]:
+    """Map groups such as ``4``, ``04`` and ``4.0`` to the shortest of them, unless they all name files."""
+    spellings: dict[str, list[str]] = {}
+    for group in sorted(forms, key=len):
+        spellings.setdefault(without_padding(group), []).append(group)
+    return {
+        word: groups[0]
+        for groups in spellings.values()
+        if len(groups) > 1 and not file_stems.issuperset(groups)
+        for group in groups
+        for word in forms[group]
+    }

@@ -6,13 +6,19 @@ from pathlib import Path
 
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
-from cocon.own.labels.class_columns import class_columns, columns_of_classes, join_label_columns
+from cocon.own.labels.class_columns import (
+    class_columns,
+    columns_of_classes,
+    join_label_columns,
+    refuse_unclear_train,
+)
 from cocon.own.labels.cut_clips import TIMES, table_of_cut_clips
 from cocon.own.labels.files import is_video
 from cocon.own.labels.forms import list_of_ids, name_by_titles, name_numbers_of_list, name_without_titles
 from cocon.own.tables.columns import COLUMNS, check_found, known_names, named, to_type, usual_column
 from cocon.own.tables.time_columns import by_side, clock_unit
 from cocon.text.tables import Table, open_table
+from cocon.text.words import listed
 
 #: A column with one of these titles holds labels even if they are 0 and 1. "action" may be a class itself.
 _TITLES_OF_LABELS = ("label", "labels", "label name", "class", "class name", "category")
@@ -63,19 +69,25 @@ def name_usual_labels(table: Table) -> None:
     """Make the column "label" of one with a usual title, or of a column for each class, if there is any.
 
     Raises:
-        DatasetError: several columns may be meant, or that of a class has a stray value.
+        DatasetError: it is not clear which columns are meant, or that of a class has a stray value.
     """
     if "label" in table.columns:
         return
     has_videos = "video" in table.columns
     may_be_class = has_videos and not named(table.columns, _TITLES_OF_LABELS)
     classes = class_columns(table, is_strict=False) if may_be_class else []
-    # Beside a single other column of 0 and 1, it more likely holds two classes, and the other a remark.
     is_among_classes = len(classes) > 2 and not usual_column(table, "label", but=classes)
     label = "" if is_among_classes else usual_column(table, "label")
+    if label in classes:
+        raise DatasetError(
+            f"{table.place}: the column '{label}' may mark a class, or hold two classes such as 0 and 1",
+            f"if {listed(classes)} each mark a class, add {to_type('label', *classes)}; "
+            f"otherwise add {to_type('label', label)}",
+        )
     if label:
         table.rename(label, "label")
     elif has_videos and (classes := class_columns(table)):
+        refuse_unclear_train(table, classes)
         join_label_columns(table, classes)
 
 

@@ -40,9 +40,6 @@ ACCEPTED_LABEL = "accepted_label"
 CARRIED = "carried_over"
 #: The column by which a table of ``cocon suggest`` or of its pages names its project.
 PROJECT = "cocon_project"
-_WHO = ("subject", "participant", "person", "individual", "patient", "animal", "performer", "actor", "signer")
-#: The names of a column that says who is seen. The first that a table has counts.
-_PERSONS = tuple(f"{word}{more}" for word in _WHO for more in ("", " id", " name", " number", " no"))
 #: What pandas and NumPy write for an empty cell.
 EMPTY = frozenset({"nan", "NaN", "<NA>"})
 #: Matches the columns and tiers that hold no behaviours.
@@ -111,18 +108,6 @@ def usual_column(table: Table, key: str, *, events: bool = False, but: Collectio
             f"rename one of them to '{key}', or add {' or '.join(to_type(key, name) for name in candidates)}",
         )
     return next(iter(candidates or named(available, _RARER[key]).values()), "")
-
-
-def column_of_persons(columns: Iterable[str]) -> str:
-    """Return the column that says who is seen, such as ``subject``, or "" if there is none."""
-    return next(iter(named(columns, _PERSONS).values()), "")
-
-
-def name_groups(table: Table) -> None:
-    """Make the column "group" of one that names two or more persons, if an open table of clips lacks it."""
-    column = "" if "group" in table.columns else column_of_persons(table.free_columns)
-    if column and len({row[column] for row in table.peek().values()} - {"", *EMPTY}) > 1:
-        table.rename(column, "group")
 
 
 def split_number(column: str) -> str:

@@ -23,13 +23,14 @@ from cocon.own.labels.files import completed_names, is_video
 from cocon.own.labels.reader import LabelReader
 from cocon.own.labels.rows import spell_alike
 from cocon.own.labels.table import name_asked_labels, open_videos
-from cocon.own.tables.columns import Row, is_total, name_groups, named, read_rows, to_type
+from cocon.own.tables.columns import Row, is_total, named, read_rows, to_type
 from cocon.own.tables.cut_columns import (
     RegionColumns,
     open_range_columns,
     refuse_packed_region,
     region_columns,
 )
+from cocon.own.tables.group_column import name_groups
 from cocon.own.tables.ranges import with_ranges
 from cocon.own.tables.split_column import role_in_cell, roles_in, split_column
 from cocon.own.tables.time_columns import RangeColumns
@@ -84,7 +85,7 @@ def read_videos(
             table.find("label")
         split = ""
         if labels:
-            name_groups(table)
+            name_groups(table, but=columns.names)
             split = split_column(table)
         ranges, regions = _cutting_columns(table, columns, split)
         keys = _keys_of_clips(table, ranges, regions, labels)

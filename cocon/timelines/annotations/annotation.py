@@ -47,6 +47,7 @@ class Annotation(NamedTuple):
         is_edited: its label has been changed by hand since the marking page saved it.
         is_carried: the marking page has copied it from an earlier round, and says so.
         arena: where it is shown, if a table says so and the videos have a layout.
+        user: the cell of a column such as ``user``, which may name the observer or the subject.
     """
 
     video: str
@@ -62,6 +63,7 @@ class Annotation(NamedTuple):
     is_edited: bool = False
     is_carried: bool = False
     arena: str = ""
+    user: str = ""
 
 
 @dataclass(frozen=True)

@@ -16,7 +16,6 @@ from cocon.own.tables.columns import (
     PROJECT,
     REMARKS,
     Row,
-    column_of_persons,
     is_total,
     known_names,
     named,
@@ -25,6 +24,7 @@ from cocon.own.tables.columns import (
     to_type,
     usual_column,
 )
+from cocon.own.tables.group_column import USERS, column_like_group, column_of_persons
 from cocon.own.tables.split_column import name_flagged_split
 from cocon.own.tables.time_columns import (
     FRAMES,
@@ -72,6 +72,7 @@ class Layout:
         roles: the columns of splits and groups.
         ours: whether the table is a timeline that we wrote.
         arena: the column that says in which region of a layout it is.
+        user: the column of observers again, if its title may as well mean the subjects.
         unclear: the cells of times whose comma may stand between thousands.
     """
 
@@ -83,6 +84,7 @@ class Layout:
     roles: Sequence[str]
     ours: bool
     arena: str = ""
+    user: str = ""
     unclear: set[str] = field(default_factory=set)
 
     def times_of(self, row: Mapping[str, str]) -> tuple[str, str]:
@@ -222,18 +224,21 @@ def _layout(
         if labels and not any(map(role_of, labels)):  # a class may be called "train"
             name_flagged_split(table)
         table.find("split")
-    roles = [column for column in table.columns if column in ("split", "group") or split_number(column)]
     free = [column for column in table.columns if column not in (video, *labels)]
     observer = named(free, [columns.observer]).get(columns.observer) or observer_column(free)
     others = [column for column in free if column != observer]
     # Without a column of labels, "patient" may hold the patient's behaviours.
     person = column_of_persons(others) if labels else ""
+    if not person and "group" not in table.columns and (groups := column_like_group(others)):
+        table.rename(groups, "group")
+    roles = [column for column in table.columns if column in ("split", "group") or split_number(column)]
     # The individual is a better group than its arena.
     subject = next(iter(named(others, (*_SUBJECT, person, *_ARENA)).values()), "")
     arena = next(iter(named(others, _ARENA).values()), "") if has_layout else ""
     of_the_page = ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
     table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, *of_the_page])
-    return Layout(video, labels, times, observer, subject, roles, ours, arena)
+    user = observer if named([observer], USERS) and not columns.observer else ""
+    return Layout(video, labels, times, observer, subject, roles, ours, arena, user)
 
 
 def _without_units_and_sums(

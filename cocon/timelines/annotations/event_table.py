@@ -59,7 +59,7 @@ def read_event_table(sheet: Sheet, context: Context) -> Export | None:
             marked = _frames(recording, observer_rows, layout, context, export)
             if marked is None:
                 marked = _events(recording, observer_rows, layout, context)
-            events += [event._replace(observer=observer) for event in marked]
+            events += [event._replace(observer=observer, user=layout.user and observer) for event in marked]
         export.annotations += events
         if layout.ours:
             export.annotations += _not_predicted(rows, events)
@@ -251,7 +251,12 @@ def _frames(
     export.watched[recording] = rows[0][0]
     cells = _roles(rows[0][1], layout)
     events = steps.events(recording, tracks, export.place)
-    return [run._replace(start=round(run.start, 3), end=round(run.end, 3), cells=cells) for run in events]
+    subjects = {row[layout.subject] for _, row in rows if layout.subject} - {""}
+    subject = subjects.pop() if len(subjects) == 1 else ""
+    return [
+        run._replace(start=round(run.start, 3), end=round(run.end, 3), cells=cells, subject=subject)
+        for run in events
+    ]
 
 
 def _changes(label: str, rows: Sequence[tuple[str, set[str]]]) -> list[Change]:

@@ -37,6 +37,8 @@ CONFIGURATION = ".labeling.xml"
 _RATE_KEYS = ("fps", "framerate", "frame_rate")
 #: An event may end so many seconds after its video, since the sound may be longer.
 _END_TOLERANCE = 1.0
+#: A video has the default rate up to this share. At 23.976 frames/s, an hour would be wrong by 3.6 s.
+_RATE_TOLERANCE = 5e-4
 
 #: From so many frames per second on, a single frame is a point event.
 _POINT_EVENT_RATE = 10
@@ -53,7 +55,7 @@ def read_label_studio(path: Path, content: Any, context: Context) -> Export | No
         context: the videos, and the tags that the user has named.
 
     Raises:
-        DatasetError: a task is malformed, its video is not found, the frame rate cannot be right, or what is
+        DatasetError: a task is malformed, its video is not found, the frame rate is not known, or what is
             annotated is no event.
     """
     entries = content if isinstance(content, list) else [content]
@@ -140,10 +142,9 @@ def _in_frames(
         return
     rate, source = _rate(task.data, configured, task.where)
     if source is None:
-        file = configuration_of(Path(export.place))
-        advice = f'write <Video frameRate="30"/>, with the rate of your project, into {file}'
-        _check_end(video, max(last for _, last, _ in ranges) / rate, task.where, advice)
-        export.notes.append(f"frames are counted at {rate:g} per second, its default (if not, {advice})")
+        if not export.ours:
+            _check_default_rate(video, max(last for _, last, _ in ranges), task.where, Path(export.place))
+        export.notes.append(f"frames are counted at {rate:g} per second, its default")
     else:
         export.notes.append(f"frames are counted at {rate:g} per second, as {source} says")
     exact: dict[tuple[float, float], list[tuple[float, float, str]]] = {}
@@ -228,17 +229,29 @@ def _rate(data: Json, configured: str | None, where: str) -> tuple[float, str | 
     return rate, source
 
 
-def _check_end(video: Path, end: float, where: str, advice: str) -> None:
-    from cocon.signals.recordings import duration
+def _check_default_rate(video: Path, last_frame: float, where: str, path: Path) -> None:
+    """Raise DatasetError unless a task without a frame rate can only have been counted at the default.
+
+    Label Studio's template has 25 frames/s, and its manual says to set those of the video.
+    """
+    from cocon.signals.recordings import frame_times
     from cocon.video import VideoError  # PyAV takes time to load
 
     try:
-        length = duration(video)
+        times = frame_times(video)
     except VideoError:  # reported with the other damaged files
         return
-    if end > length + _END_TOLERANCE:
-        raise DatasetError(
-            f"{where}: at Label Studio's default of {DEFAULT_RATE} frames per second an event ends at "
-            f"{end:.1f} s, but {video} lasts {length:.1f} s",
-            advice,
-        )
+    rate = (len(times) - 1) / max(times[-1] - times[0], 1e-3)
+    end = last_frame / DEFAULT_RATE
+    if not math.isclose(rate, DEFAULT_RATE, rel_tol=_RATE_TOLERANCE):
+        doubt = f"{video} has {rate:.4g} frames/s"
+    elif end > times[-1] + _END_TOLERANCE:
+        doubt = f"an event would end at {end:.1f} s, but {video} lasts {times[-1]:.1f} s"
+    else:
+        return
+    raise DatasetError(
+        f"{where}: the export does not say at which rate Label Studio has counted the frames, and it may "
+        f"not be the default of {DEFAULT_RATE} per second: {doubt}",
+        f"copy the project's labeling configuration into {configuration_of(path)}, or only its rate, as in "
+        f'<Video frameRate="25"/>; without a frameRate there, it is {DEFAULT_RATE}',
+    )

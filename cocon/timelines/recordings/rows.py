@@ -1,8 +1,9 @@
 """Reads a table of events, or what an annotation tool has exported, as rows of recordings."""
 
 import math
-from collections import Counter
-from collections.abc import Sequence
+import os
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
@@ -14,14 +15,17 @@ from cocon.errors import DatasetError
 from cocon.own.folder import listing as folder
 from cocon.own.labels.cells import combined_labels
 from cocon.own.labels.rows import spell_alike
+from cocon.own.split.grouping import connected
 from cocon.own.tables.columns import Row, read_rows
+from cocon.own.tables.group_column import column_of_persons, without_padding
 from cocon.own.tables.layout import layout_to_train, of_recordings
+from cocon.text.words import look_alike
 from cocon.timelines.annotations import NONE, VideoNames
-from cocon.timelines.annotations.annotation import Annotation, as_meant
+from cocon.timelines.annotations.annotation import as_meant
 from cocon.timelines.annotations.observers import SecondOpinion
 from cocon.timelines.annotations.read import Reading
 from cocon.timelines.recordings.readings import annotations_of
-from cocon.video import Footage, Span
+from cocon.video import Span
 
 _WHOLE = Span(0.0, math.inf)
 
@@ -137,7 +141,7 @@ def _of_annotations(settings: FolderDataset, reading: Reading) -> tuple[list[str
         "label",
         *dict.fromkeys(column for annotation in annotations for column in annotation.cells),
     ]
-    subjects = {} if "group" in columns else _subjects_of_videos(annotations)
+    subjects = {} if "group" in columns else _groups_of_subjects(_subjects_by_video(settings, reading))
     if subjects:
         columns.append("group")
     # A recording keeps the split and the group that a table gives it when another file adds events.
@@ -152,16 +156,36 @@ def _of_annotations(settings: FolderDataset, reading: Reading) -> tuple[list[str
     return columns, cells, [Span(annotation.start, annotation.end) for annotation in annotations]
 
 
-def _subjects_of_videos(annotations: Sequence[Annotation]) -> dict[str, str]:
-    """Return who is seen in each video, if that is one of several subjects, and any is seen twice.
+def _subjects_by_video(settings: FolderDataset, reading: Reading) -> dict[str, set[str]]:
+    """Return who is seen in each recording: as its row of the layout says, or else as its events do."""
+    layout = {
+        os.path.relpath(video.path, settings.videos): video for video in layout_to_train(settings.videos)
+    }
+    users_are_subjects = not reading.second_opinions and not any(row.subject for row in reading.annotations)
+    named = {
+        (event.video, event.user if users_are_subjects else event.subject, event.arena)
+        for event in reading.annotations
+    }
+    subjects = defaultdict(set)
+    for video, subject, arena in named:
+        if laid_out := layout.get(video):
+            is_place = look_alike(subject) in map(look_alike, (arena, laid_out.id))
+            subject = laid_out.cells.get(column_of_persons(laid_out.cells)) or ("" if is_place else subject)
+        if subject:
+            subjects[video].add(subject)
+    return subjects
 
-    Where a video has several, their names are roles such as "intruder". Those of regions name places.
+
+def _groups_of_subjects(subjects: Mapping[str, set[str]]) -> dict[str, str]:
+    """Return one group for the recordings that share a subject, or nothing if that joins none or all.
+
+    Names that all recordings share are roles, such as "intruder".
     """
-    pairs = {(event.video, event.subject) for event in annotations if event.subject}
-    subjects = dict(pairs)
-    has_regions = any(Footage.of(video).region for video in subjects)
-    are_groups = 1 < len(set(subjects.values())) < len(subjects) == len(pairs)
-    return subjects if are_groups and not has_regions else {}
+    videos = sorted(subjects)
+    firsts = connected(map(without_padding, subjects[video]) for video in videos)
+    if not 1 < len(set(firsts)) < len(videos):
+        return {}
+    return {video: min(subjects[videos[first]]) for video, first in zip(videos, firsts, strict=True)}
 
 
 def _roles(settings: FolderDataset, video: Video) -> dict[str, str]:

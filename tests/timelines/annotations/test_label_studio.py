@@ -6,8 +6,16 @@ from math import inf
 
 import pytest
 
+from benchmarks.video_files import moving, write
 from cocon.errors import DatasetError
 from cocon.timelines.annotations import NONE, annotation_files, documents, write_label_studio
+
+
+@pytest.fixture(scope="module")
+def four_seconds(tmp_path_factory):
+    """At Label Studio's default rate."""
+    times = [round(1000 * frame / 24) for frame in range(96)]
+    return write(tmp_path_factory.mktemp("recording") / "a.mp4", moving(96, 32, 32), times=times)
 
 
 def region(first, last, label="rear"):
@@ -39,7 +47,13 @@ def test_frames_count_from_1_at_the_default_rate_which_is_said(read, caplog):
     [line] = caplog.messages
     assert line.startswith("export.json: 2 events of 2 behaviours in 2 recordings, read as Label Studio")
     assert "24 per second" in line
-    assert "export.labeling.xml" in line
+
+
+def test_the_rate_is_asked_for_if_the_video_has_another(read, videos):
+    write(videos / "a.mp4", moving(100, 32, 32))
+    with pytest.raises(DatasetError, match=r"does not say at which rate .* has 25 frames/s") as refusal:
+        read("export.json", json.dumps([task(done(region(1, 25)))]))
+    assert "export.labeling.xml" in refusal.value.hint
 
 
 @pytest.mark.parametrize(
@@ -82,7 +96,7 @@ def test_the_short_form_and_labels_in_seconds(read):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        (json.dumps([task(done(region(1, 200)))]), "task 1: at Label Studio's default of 24 .* lasts 4.0 s"),
+        (json.dumps([task(done(region(1, 200)))]), "task 1: .* default of 24 .* lasts 4.0 s"),
         (json.dumps([task(done(region(1, 9)), fps="fast")]), "gives the frame rate 'fast'"),
         (json.dumps([task(done()), task(done({"timelinelabels": ["a"]}))]), "task 2 .* lacks 'ranges'"),
         (json.dumps([task(done({"sequence": []}))]), "has boxes, and no events"),

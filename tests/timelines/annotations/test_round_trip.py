@@ -170,10 +170,13 @@ def test_predictions_that_nobody_has_corrected_are_not_the_truth(tmp_path, video
     assert {event.recording for event in events_in(path.parent, videos)} == {"b"}
 
 
-@pytest.mark.parametrize("source", [".", "predicted"])
+@pytest.mark.parametrize("source", [".", "predicted", "far/away"])
 def test_predictions_are_known_after_they_were_moved(tmp_path, videos, monkeypatch, source):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COCON_CACHE", str(tmp_path / "cache"))
     results_of(videos / "a.mp4", EVENTS).save(written := tmp_path / source / "a.eaf")
+    if source != "far/away":  # another user has written it
+        shutil.rmtree("cache")
     (tmp_path / "marks").mkdir()
     path = written.rename(tmp_path / "marks" / "a.eaf")
     with pytest.raises(DatasetError, match="only predictions, which nobody has corrected"):
