@@ -3,12 +3,13 @@
 import base64
 import hashlib
 import importlib
+import re
 from functools import cache
 from pathlib import Path
 from types import ModuleType
 
 import jinja2
-from markupsafe import Markup
+from markupsafe import Markup, escape
 
 from cocon.files import atomic_path
 from cocon.registry.report_sections import TEST_VIDEOS, VIDEOS, ReportSection, all_sections
@@ -50,6 +51,11 @@ def isolated(text: str) -> str:
     return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}"
 
 
+def with_code(text: str) -> Markup:
+    """Escape a sentence that the terminal shows too, and set what it has between backticks as code."""
+    return Markup(re.sub(r"`([^`]+)`", r"<code>\1</code>", str(escape(text))))
+
+
 _TEMPLATES = jinja2.Environment(
     loader=jinja2.PackageLoader("cocon.report", "assets"),
     autoescape=True,
@@ -63,6 +69,7 @@ _TEMPLATES.filters.update(
     per_cent=per_cent,
     points=points,
     isolated=isolated,
+    with_code=with_code,
     counted=counted,
     listed=listed,
 )
@@ -103,7 +110,8 @@ def render_section(module: ModuleType, inputs: Inputs) -> Markup:
     with missing.on_failure("This section cannot be shown"):
         if values := module.section(inputs, missing):
             shown = Markup(template.render(values, inputs=inputs))
-    return shown + Markup().join(Markup('<p class="missing">{}</p>\n').format(text) for text in missing)
+    paragraph = Markup('<p class="missing">{}</p>\n')
+    return shown + Markup().join(paragraph.format(with_code(text)) for text in missing)
 
 
 def render(inputs: Inputs) -> str:

@@ -281,6 +281,17 @@ def test_without_range_requests_the_video_jumps_or_the_page_says_why(tab: "Page"
 
 
 @pytest.mark.browser
+def test_on_a_phone_the_lanes_stay_in_place_and_show_their_names(tab: "Page", tmp_path: Path) -> None:
+    results_of(write_video(tmp_path / "a.webm", [0] * 60), SEGMENTS).save(tmp_path / "a.html")
+    tab.set_viewport_size({"width": 390, "height": 800})
+    tab.goto((tmp_path / "a.html").as_uri())
+    before = tab.locator("main").bounding_box()
+    tab.evaluate("document.querySelector('#now').textContent = 'a long caption '.repeat(9)")
+    assert tab.locator("main").bounding_box() == before
+    assert tab.locator(".name").evaluate_all("all => all.every(one => one.scrollWidth <= one.clientWidth)")
+
+
+@pytest.mark.browser
 @pytest.mark.parametrize(("width", "count"), [(1280, 5), (600, 3), (320, 2)])
 def test_the_times_of_the_axis_stand_apart(tab: "Page", tmp_path: Path, width: int, count: int) -> None:
     results_of(write_video(tmp_path / "a.webm", [0] * 60), SEGMENTS).save(tmp_path / "a.html")

@@ -49,3 +49,23 @@ def test_the_menu_shows_that_it_goes_on_and_pairs_differ_in_colour(tab: "Page", 
     for part, paint in ((".line", "stroke"), (".name", "fill")):
         colours = chart.locator(part).evaluate_all(f"all => all.map(one => getComputedStyle(one).{paint})")
         assert len(set(colours)) == len(colours) == 6
+
+
+def test_a_tap_shows_the_values_of_a_curve_which_keeps_its_title(tab: "Page", report: str) -> None:
+    def tap(chart: "Locator") -> None:
+        chart.scroll_into_view_if_needed()
+        tab.wait_for_timeout(200)  # scrolling hides the values
+        for event in ("pointerdown", "pointerup", "pointerleave"):
+            chart.dispatch_event(event, {"pointerType": "touch", "clientX": 150, "clientY": 300})
+
+    tab.emulate_media(reduced_motion="reduce")
+    tab.set_viewport_size({"width": 390, "height": 700})
+    tab.goto(report)
+    figure = tab.locator(".enlargeable:has(.chart)").first
+    tap(figure.locator(".chart"))
+    assert tab.locator(".tip").is_visible()
+    figure.locator(".enlarge").click()
+    assert not tab.locator(".tip").is_visible()
+    assert tab.inner_text("dialog .caption") == figure.locator("strong").inner_text()
+    tap(tab.locator("dialog .chart"))
+    assert tab.inner_text("dialog .tip").startswith("epoch")

@@ -131,7 +131,8 @@ document.addEventListener("click", (event) => {
     const original = large.closest(".enlargeable").querySelector("svg");
     const drawing = original.cloneNode(true);
     drawing.removeAttribute("style");
-    showSingle(drawing, drawing.getAttribute("aria-label"), original);
+    showSingle(drawing, large.dataset.title, original);
+    if (drawing.matches(".chart")) showValuesOf(drawing);
   } else if (event.target === dialog) {
     dialog.close();
   } else if (event.target.dataset && event.target.dataset.step) {
@@ -147,7 +148,6 @@ dialog.addEventListener("keydown", (event) => {
 const tip = document.createElement("div");
 tip.className = "tip";
 tip.hidden = true;
-document.body.append(tip);
 
 function nearest(values, wanted) {
   return values.reduce((best, value, index) =>
@@ -177,20 +177,30 @@ function hover(svg, chart, event) {
   heading.textContent = `epoch ${x}`;
   const present = chart.series.filter((series) => series.x.includes(x));
   tip.replaceChildren(heading, ...present.map((series) => tipLine(series, series.x.indexOf(x))));
+  (svg.closest("dialog") ?? document.body).append(tip); // a dialog lies above all else
   tip.hidden = false;
   const limit = document.documentElement.clientWidth - tip.offsetWidth - 8;
-  tip.style.left = `${Math.max(8, Math.min(event.pageX + 14, limit))}px`;
-  tip.style.top = `${event.pageY + 14}px`;
+  tip.style.left = `${Math.max(8, Math.min(event.clientX + 14, limit))}px`;
+  const above = event.clientY - 14 - tip.offsetHeight;
+  const isAbove = event.pointerType === "touch" || event.clientY + 14 + tip.offsetHeight > innerHeight;
+  tip.style.top = `${isAbove ? Math.max(8, above) : event.clientY + 14}px`;
 }
 
-for (const svg of document.querySelectorAll(".chart")) {
-  const chart = JSON.parse(svg.dataset.chart);
-  svg.addEventListener("pointermove", (event) => hover(svg, chart, event));
-  svg.addEventListener("pointerleave", () => {
-    tip.hidden = true;
-    svg.querySelector(".cursor").setAttribute("visibility", "hidden");
-  });
+function hideValues() {
+  if (tip.hidden) return;
+  tip.hidden = true;
+  for (const cursor of document.querySelectorAll(".cursor")) cursor.setAttribute("visibility", "hidden");
 }
+
+// A finger leaves as soon as it has tapped, so its values stay until the next tap.
+function showValuesOf(svg) {
+  const chart = JSON.parse(svg.dataset.chart);
+  for (const type of ["pointerdown", "pointermove"]) svg.addEventListener(type, (event) => hover(svg, chart, event));
+  svg.addEventListener("pointerleave", (event) => event.pointerType === "touch" || hideValues());
+}
+
+document.querySelectorAll(".chart").forEach(showValuesOf);
+for (const type of ["pointerdown", "scroll", "close"]) document.addEventListener(type, hideValues, true);
 
 // Maps: one class alone, under the pointer or chosen.
 const choices = document.querySelector("[data-lights]");

@@ -17,7 +17,7 @@ from cocon.evaluation.authors_code import ON_PURPOSE
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, ranks_of
 from cocon.evaluation.paper import SOURCES, figures_beside
-from cocon.registry.pretrainings import PRETRAININGS
+from cocon.registry.pretrainings import PRETRAININGS, RANDOM
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLES
 from cocon.report.charts import element
@@ -46,6 +46,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "headline": headline,
         "figure_title": _figure_title(inputs, headline),
         "tested": what_is_tested(headline.table.protocol).replace("video", inputs.noun),
+        "single_views": _single_views(headline),
         "gain": inputs.summary.gain_of(headline),
         "warnings": inputs.summary.warnings_on(headline),
         "facts": inputs.summary.facts_on(headline),
@@ -76,6 +77,20 @@ def _figure_title(inputs: Inputs, headline: Headline) -> str:
     summary = inputs.summary
     is_of_model = summary.own and summary.by_class and summary.is_main(inputs.pretraining)
     return "Accuracy" if is_of_model else headline.title
+
+
+def _single_views(headline: Headline) -> str:
+    """Return what pretraining does to each view alone, which a strong ensemble hides; "" if not measured."""
+    if headline.pretraining == RANDOM or headline.table.only_view or not headline.table.has_encoders:
+        return ""
+    changes = [
+        f"{view} from {100 * cells[RANDOM].value:.1f} to {100 * cells[headline.pretraining].value:.1f} %"
+        for view, cells in headline.table.cells.items()
+        if view not in ENSEMBLES and cells.keys() >= {RANDOM, headline.pretraining}
+    ]
+    return (
+        f"Against an untrained encoder, pretraining takes {', '.join(changes)} in top-1." if changes else ""
+    )
 
 
 def _standardised(inputs: Inputs, protocol: str) -> bool:

@@ -164,3 +164,14 @@ def test_accuracy_stands_beside_its_cost(tmp_path: Path) -> None:
 def test_each_pretraining_is_explained_in_the_text(inputs: Inputs) -> None:
     notes = shown(accuracy, inputs).texts(".pretraining-note")
     assert [note.split()[0] for note in notes] == ["cocon", "random", "stage1"]
+
+
+def test_the_top_says_what_pretraining_does_to_each_view(tmp_path: Path) -> None:
+    figures = {"rgb": (0.17, 0.5), "flow": (0.47, 0.77), "ensemble": (0.89, 0.9)}
+    rows = [
+        {"view": view, "pretraining": pretraining, "top1": top1, "ci95": [top1 - 0.05, top1 + 0.05]}
+        for view, pair in figures.items()
+        for pretraining, top1 in zip(("random", "cocon"), pair, strict=True)
+    ]
+    sentence = shown(accuracy, summarised(tmp_path, rows)).texts("p.prose")[0]
+    assert sentence.endswith("takes rgb from 17.0 to 50.0 %, flow from 47.0 to 77.0 % in top-1.")

@@ -3,8 +3,10 @@ from pathlib import Path
 
 import pytest
 
+from cocon.datasets.manifest import Video
 from cocon.evaluation.audit import Audit, CurvePoint, write_audit
 from cocon.files import read_json, write_json
+from cocon.report.build import with_code
 from cocon.report.inputs import Inputs
 from cocon.report.sections import labels
 from tests.report.page import shown
@@ -27,3 +29,15 @@ def test_only_a_curve_of_the_models_classifier_is_shown(
     inputs.summary = replace(inputs.summary, protocol=protocol)
     inputs.results = tmp_path
     assert bool(shown(labels, inputs).texts(".advice")) == is_shown
+
+
+@pytest.mark.parametrize(("classes", "verdict"), [("aabbcde", "Too few"), ("aaaaabbbbbc", "✓ No likely")])
+def test_few_labels_get_no_tick(inputs: Inputs, tmp_path: Path, classes: str, verdict: str) -> None:
+    write_audit(Audit({}, training_videos=(len(classes), len(classes))), tmp_path / "audit.json")
+    inputs.results = tmp_path
+    inputs.videos = {str(n): Video(str(n), "", label, "", {"1": "train"}) for n, label in enumerate(classes)}
+    assert shown(labels, inputs).texts("p")[0].startswith(verdict)
+
+
+def test_backticks_become_code() -> None:
+    assert with_code("run `cocon <x>` & wait") == "run <code>cocon &lt;x&gt;</code> &amp; wait"
