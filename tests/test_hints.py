@@ -49,7 +49,6 @@ SHOWN_BY = {
     "cocon/report/view_painter.py": "shards",
     "cocon/signals/": "run predict",
     "cocon/timelines/marking/": "suggest",
-    "cocon/timelines/marking/saved_marks.py": "run",
     "cocon/timelines/prediction/": "predict",
     "cocon/own/partners/given_views.py": "run predict",
     "cocon/own/tables/video_table.py": "predict embed",

@@ -12,7 +12,7 @@ from cocon import system
 from cocon.datasets.manifest import Video
 from cocon.files import fingerprint, write_text
 from cocon.migrations.browser_answers import script_for_labels
-from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, EMPTY, PROJECT
+from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, EMPTY, PROJECT, SAVE, time_cell
 from cocon.own.tables.label_table import LabelTable, Row, name_of
 from cocon.report.pictures import spaced, thumbnail
 from cocon.report.signal_pictures import aspect_of_curves, curves, stacked_skeletons
@@ -49,12 +49,13 @@ def write_page(
         videos: those of ``table.suggested``.
         shards: that have their frames; without videos, those of the tracks and sensors.
         background: the label of time that shows none of the classes; empty: there is no such label.
-        answered: when the table's clips were answered, see :func:`dated_rows`.
+        answered: when the table's clips were answered, by id, in seconds since 1970.
     """
     labels = {row["label"] for row in table.rows.values()} - {"", background}
+    times = {name: time_cell(time) for name, time in (answered or {}).items()}
     data = {
         **shared_data(title, table),
-        "rows": dated_rows(table, answered or {}),
+        "rows": [(name, row | {ACCEPTED_AT: times.get(name, "")}) for name, row in _by_id(table.rows)],
         "suggested": _by_id(table.suggested),
         "classes": sorted(labels),
         "background": background,
@@ -77,23 +78,11 @@ def shared_data(title: str, table: LabelTable) -> dict[str, Any]:
     """
     return {
         "project": fingerprint([title, table.project]),
-        "made": _as_in_browser(datetime.now(UTC)),
-        "columns": [*table.columns, ACCEPTED_AT, ACCEPTED_LABEL],
+        "made": time_cell(datetime.now(UTC).timestamp()),
+        "columns": [*table.columns, ACCEPTED_AT, ACCEPTED_LABEL, SAVE],
         "constant": {PROJECT: table.project},
         "unreadable": sorted(EMPTY),
     }
-
-
-def dated_rows(table: LabelTable, answered: Mapping[str, float]) -> list[tuple[str, Row]]:
-    """Return the rows of a table with their ids. ``answered`` has their times by id, in s since 1970."""
-    cells = {
-        name: _as_in_browser(datetime.fromtimestamp(time, UTC)) for name, time in answered.items() if time
-    }
-    return [(name, row | {ACCEPTED_AT: cells.get(name, "")}) for name, row in _by_id(table.rows)]
-
-
-def _as_in_browser(time: datetime) -> str:
-    return time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def _by_id(rows: Mapping[str, Row]) -> list[tuple[str, Row]]:

@@ -11,12 +11,14 @@ import pytest
 from cocon.datasets.manifest import Video
 from cocon.labelling.page import write_page
 from cocon.labelling.suggestions import suggest
+from cocon.own.answers.clips import ClipAnswers
 from cocon.own.tables.label_table import LabelTable
+from cocon.own.tables.table_owner import read_settings
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard, write_signals
 from cocon.signals.measures import Measures
 from tests.browsers import double_click, reload, save, visit
-from tests.labelling.conftest import Results, listed
+from tests.labelling.conftest import TRUTH, Results, listed
 from tests.signals.animals import wandering
 
 if TYPE_CHECKING:
@@ -186,6 +188,40 @@ def test_answers_keep_their_times_from_round_to_round(tab: "Page", results: Resu
 
 
 @pytest.mark.browser
+def test_a_correction_on_an_earlier_page_changes_one_label(
+    tab: "Page", results: Results, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def run_with_last_answers() -> dict[str, tuple[str, str]]:
+        table = save(tab, tmp_path / "labels.csv")
+        joined = ClipAnswers(results.folder, read_settings(results.folder)).for_run(dry_run=False)
+        run(results, joined.absolute() if joined else table)
+        return {video.id: (video.label, video.splits["1"]) for video in results.videos if video.label}
+
+    monkeypatch.chdir(tmp_path)
+    for name in TRUTH:
+        Path(f"{name}.mp4").write_text(name)
+    section = "kind: folder, recipe: small, shards: 1, videos: ., table: labels.csv, use_unlabelled: true"
+    Path("videos.yaml").write_text(f"datasets: {{videos: {{{section}}}}}")
+    ids = next_page(tab, results)
+    first_page = Path("label.html").read_text()
+    enter(tab, *["walk", "run"] * 3)
+    run_with_last_answers()
+    next_page(tab, results)
+    enter(tab, *["walk", "run"] * 3)
+    both_rounds = run_with_last_answers()
+    assert len(both_rounds) == 12
+    next_page(tab, results)
+    Path("label.html").write_text(first_page)
+    visit(tab, tmp_path / "label.html")
+    tab.locator("#clips button").first.click()
+    enter(tab, "jump")
+    assert run_with_last_answers() == both_rounds | {ids[0]: ("jump", "train")}
+
+    edit(tmp_path / "videos.answers.csv", ids[3], "")
+    assert ids[3] in next_page(tab, results, 80), "the test clip has lost its label, and is suggested again"
+
+
+@pytest.mark.browser
 def test_a_save_that_no_command_has_seen_is_offered_and_not_applied(
     tab: "Page", results: Results, tmp_path: Path
 ) -> None:
@@ -245,6 +281,18 @@ def test_a_name_in_the_field_is_saved_or_asked_about(tab: "Page", results: Resul
     assert 'Do you mean "walk"?' in tab.inner_text("#refused")
     tab.keyboard.press("Tab")
     assert labels_in(save(tab, tmp_path / "labels.csv")) == dict.fromkeys(ids[:2], "walk")
+
+
+@pytest.mark.browser
+def test_no_slip_of_the_keys_loses_a_label(tab: "Page", results: Results, tmp_path: Path) -> None:
+    ids = next_page(tab, results)
+    enter(tab, "walk", "run", "2 hands", "10 steps")
+    tab.keyboard.type("jump")
+    tab.locator("#skip").click()
+    tab.keyboard.type("12")
+    assert "That was the last clip" in tab.inner_text("#refused")
+    names = ["walk", "run", "2 hands", "10 steps", "jump", "walk"]
+    assert labels_in(save(tab, tmp_path / "labels.csv")) == dict(zip(ids, names, strict=True))
 
 
 @pytest.mark.browser

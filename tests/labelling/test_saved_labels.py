@@ -7,13 +7,16 @@ from pathlib import Path
 
 import pytest
 
+from cocon.errors import DatasetError
 from cocon.labelling.saved_labels import read_with_saved_labels
+from cocon.own.answers.clips import ClipAnswers
 from cocon.own.tables.table_owner import SUGGESTED, project_cell, read_settings
 from cocon.own.tables.table_survey import notes_on_table
-from tests.labelling.conftest import TRUTH, Results
+from tests.labelling.conftest import TRUTH, Results, listed
 
 #: The last run was at 1,000 s after 1970.
 BEFORE, AFTER = "1970-01-01T00:10:00.000Z", "1970-01-01T01:00:00.000Z"
+LATER = "1970-01-01T01:05:00.000Z"
 OF_THE_RUN = {"0_0": "0", "1_0": "1"}
 
 
@@ -70,12 +73,12 @@ def test_a_run_has_no_remark_on_the_columns_of_a_saved_table(results: Results) -
     assert not list(notes_on_table(settings, []))
 
 
-@pytest.mark.parametrize(("accepted", "expected"), [(BEFORE, "x"), (AFTER, "0")])
+@pytest.mark.parametrize(("accepted", "expected"), [(BEFORE, "x"), (LATER, "0")])
 @pytest.mark.parametrize("names", [("labels.csv", "other.csv"), ("other.csv", "labels.csv")])
 def test_only_a_later_answer_undoes_a_correction(
     results: Results, names: tuple[str, str], accepted: str, expected: str
 ) -> None:
-    write(names[0], {"0_0": ("x", BEFORE), "1_0": ("1", BEFORE)}, 2000)
+    write(names[0], {"0_0": ("x", AFTER), "1_0": ("1", BEFORE)}, 2000)
     write(names[1], {"0_0": ("0", accepted), "1_0": ("1", BEFORE)}, 4000)
     assert labels(results) == OF_THE_RUN | {"0_0": expected}
 
@@ -138,7 +141,7 @@ def test_the_time_of_a_file_counts_only_for_its_edited_rows(
     save(names[1], 2000, two=("b", "b", 30), three=("", "", 30))
     found = labels(results)
     assert (found.get("2_0"), found.get("3_0")) == (expected, None)
-    assert f"3_0.mp4; {names[1]} has the later answer" in caplog.text
+    assert f"3_0.mp4); {names[1]} has the later answer" in caplog.text
 
 
 @pytest.mark.parametrize(("minute", "modified", "expected"), [(11, 9000, "2"), (13, 900, "x")])
@@ -150,3 +153,47 @@ def test_a_run_between_two_tables_changes_nothing(
     save("labels.csv", 950, two=("2", "2", 12))
     save("other.csv", modified, two=("x", "x", minute))
     assert labels(results)["2_0"] == expected
+
+
+def labels_of_run(results: Results, table: str) -> dict[str, str]:
+    settings = read_settings(results.folder)
+    assert settings
+    settings = settings.model_copy(update={"table": Path(table)})
+    used = ClipAnswers(results.folder, settings).for_run(dry_run=False) or settings.table
+    return {video.id: video.label for video in listed(used.absolute()) if video.label}
+
+
+def test_a_run_with_an_older_table_takes_the_newer_answers(results: Results) -> None:
+    save("labels.csv", 2000, two=("a", "a", 20), three=("b", "b", 20))
+    save("labels (1).csv", 3000, two=("b", "b", 40), three=("", "", 40))
+    assert labels_of_run(results, "labels.csv") == OF_THE_RUN | {"2_0": "b"}
+    Path("labels (1).csv").unlink()
+    assert labels_of_run(results, "labels.csv") == OF_THE_RUN | {"2_0": "b"}
+
+
+def test_an_edit_by_hand_and_its_reversal_win_and_a_touch_does_not(results: Results) -> None:
+    for modified, label in ((2000, "a"), (3000, "hand"), (4000, "a")):
+        save("labels.csv", modified, two=(label, "a", 20))
+        assert labels_of_run(results, "labels.csv")["2_0"] == label
+    write("labels (1).csv", {"2_0": ("page", "1970-01-01T02:00:00.000Z")}, 8000)
+    os.utime("labels.csv", (9000, 9000))
+    assert labels_of_run(results, "labels.csv")["2_0"] == "page"
+
+
+def test_a_table_of_the_users_own_is_used_as_it_is_unless_a_later_save_lies_beside_it(
+    results: Results,
+) -> None:
+    Path("mine.csv").write_text("video,label\n2_0.mp4,coarse\n")
+    os.utime("mine.csv", (2000, 2000))
+    save("labels.csv", 3000, two=("fine", "fine", 40))
+    with pytest.raises(DatasetError, match=r"would not use the later answers in labels\.csv"):
+        labels_of_run(results, "mine.csv")
+    Path("mine.csv").touch()
+    assert labels_of_run(results, "mine.csv") == {"2_0": "coarse"}
+    assert labels_of_run(results, "labels.csv") == OF_THE_RUN | {"2_0": "fine"}
+
+
+def test_a_test_clip_whose_label_is_emptied_can_be_labelled_again() -> None:
+    save("labels.csv", 2000, two=("", "a", 20))
+    Path("labels.csv").write_text(Path("labels.csv").read_text().replace("2_0.mp4,,train", "2_0.mp4,,test"))
+    assert {video.splits["1"] for video in listed(Path("labels.csv").absolute())} == {"train"}

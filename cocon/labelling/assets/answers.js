@@ -18,9 +18,9 @@ function versionOf(excerpt, marks) {
   return { events, acceptedAt: new Date().toISOString() };
 }
 
-// Return whether a row marks some of an entry's time.
+// Return whether a row marks or withdraws some of an entry's time.
 function marksTimeOf(row, entry) {
-  if (row.video !== entry.video || !row.label) return false;
+  if (row.video !== entry.video || !(row.label || row.accepted_at)) return false;
   const { start, end } = eventOf(row);
   return start < entry.end && (entry.start < end || entry.start === start);
 }
@@ -31,11 +31,14 @@ function signature(events) {
   return events.length ? JSON.stringify(marked.map(({ start, end, label }) => [start, end, label]).sort()) : "";
 }
 
+// Return an entry's answer as if it were given now.
+const givenNow = ({ answer }) => ({ ...answer, version: { events: answer.version?.events ?? [], acceptedAt: new Date().toISOString() } });
+
 const signatureOf = (entry) => signature(entry.answer.version?.events ?? []);
 
 function signatureInTable(entry) {
   if (!data.rows.some((row) => row.video === entry.video)) return undefined;
-  const events = data.rows.filter((row) => marksTimeOf(row, entry)).map(eventOf);
+  const events = data.rows.filter((row) => row.label && marksTimeOf(row, entry)).map(eventOf);
   return signature(events.map(({ start, end, label }) => ({ start: Math.max(start, entry.start), end: Math.min(end, entry.end), label })));
 }
 
@@ -50,6 +53,15 @@ function rowOutside(row, entry) {
   return [...before, ...after];
 }
 
+// Return the events of an entry, and one without a label for each stretch that cannot be told or was taken back.
+function eventsToSave({ start, end, answer }) {
+  let unknown = [{ from: start, to: end }];
+  for (const event of answer.version.events.filter((each) => each.start < each.end)) {
+    unknown = unknown.flatMap((gap) => outside(gap, event.start, event.end));
+  }
+  return [...answer.version.events, ...unknown.map(({ from, to }) => ({ start: from, end: to, label: "" }))];
+}
+
 // Return the page's table in which these entries take the place of whatever it has about their time.
 function tableWith(entries) {
   let rows = data.rows;
@@ -57,8 +69,9 @@ function tableWith(entries) {
     const { video, split, answer } = entry;
     const { group } = data.rows.find((row) => row.video === video);
     rows = rows.flatMap((row) => rowOutside(row, entry));
-    for (const { start, end, label } of answer.version?.events ?? []) {
-      rows.push({ video, [START]: start.toFixed(3), [END]: end.toFixed(3), label, split, group, accepted_at: answer.version.acceptedAt });
+    for (const { start, end, label } of answer.version ? eventsToSave(entry) : []) {
+      const times = { [START]: start.toFixed(3), [END]: end.toFixed(3), accepted_at: answer.version.acceptedAt };
+      rows.push({ video, ...times, label, split: label ? split : "train", group });
     }
   }
   return rows;

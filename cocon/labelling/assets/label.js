@@ -2,13 +2,21 @@
 const clips = [...document.querySelectorAll("#clips button")];
 const field = byId("name");
 const UNDO_STEPS = 200;
+// Digits that follow each other within so many ms may be one number, and a space within so many makes it a name.
+const [NUMBER_PAUSE, SPACE_PAUSE] = [500, 2000];
 const tableRows = new Map(data.rows);
 
 // All that outlives a reload. An answer without a label is "". `undo` has former labels, with the places of their clips.
 let state = { current: 0, answers: clips.map(() => ({ label: "" })), slots: [], undo: [] };
 
+// Whether the last clip has just been answered, so that one key too many would replace its label.
+let isAtEnd = false;
+// The digits that were typed last: {text, at, place, lastStep}, with the clip and the step of `undo` before them.
+let digits = null;
+
 const signatureOf = (entry) => entry.answer.label;
 const signatureInTable = (entry) => tableRows.get(entry.id)?.label;
+const givenNow = ({ answer }) => ({ ...answer, acceptedAt: new Date().toISOString() });
 const currentLabel = () => state.answers[state.current].label;
 const ownEntries = () => data.suggested.map(([id, row], place) => ({ id, row, answer: state.answers[place] }));
 
@@ -50,6 +58,7 @@ function matches() {
 
 function go(place) {
   state.current = Math.min(Math.max(place, 0), clips.length - 1);
+  isAtEnd = place >= clips.length && Boolean(currentLabel());
   field.value = "";
   document.activeElement.blur();
   sayAboutName("");
@@ -71,6 +80,36 @@ function label(name) {
     putLabel(state.current, name);
   }
   go(state.current + Boolean(name));
+}
+
+function labelByKey(name) {
+  if (!isAtEnd) label(name);
+  else if (name !== currentLabel()) sayAboutName("That was the last clip. Save, or click a class to change its label.");
+}
+
+// Note a digit, and return whether a key is the space that makes the last digits the beginning of a name.
+function beginsName({ key, timeStamp, target }) {
+  const pause = timeStamp - (digits?.at ?? -Infinity);
+  if (key === " " && pause < SPACE_PAUSE) return true;
+  if (!/^\d$/.test(key) || (target === field && !digits)) {
+    digits = null;
+  } else if (pause < NUMBER_PAUSE || target === field) {
+    digits = { ...digits, text: digits.text + key, at: timeStamp };
+  } else {
+    digits = { text: key, at: timeStamp, place: state.current, lastStep: state.undo.at(-1) };
+  }
+  return false;
+}
+
+// Take back the labels that the digits have given, and write them into the field.
+function typeDigits() {
+  const { text, place, lastStep } = digits;
+  digits = null;
+  for (let step = 0; step < text.length && state.undo.at(-1) !== lastStep; step++) undo();
+  go(place);
+  field.value = `${text} `;
+  field.focus();
+  showClasses();
 }
 
 function undo() {
@@ -137,9 +176,14 @@ function settleField() {
   if (!typed) return true;
   const found = matches();
   if (!found.length || found.some((name) => plain(name) === plain(typed))) return labelAsTyped();
-  sayAboutName(`Nothing is saved yet. Do you mean "${found[0]}"? Choose it, or press Enter for a new class "${typed}".`);
+  sayAboutName(`Do you mean "${found[0]}"? Choose it, or press Enter for a new class "${typed}".`);
   field.focus();
   return false;
+}
+
+// Go to another clip, and keep a name that was typed for this one.
+function leaveFor(place) {
+  if (settleField()) go(place);
 }
 
 function save() {
@@ -157,7 +201,9 @@ function onKey(event) {
   const composing = event.isComposing || (event.keyCode === 229 && event.target === field);
   if (event.altKey || composing) return;
   let act;
-  if (event.ctrlKey || event.metaKey) {
+  if (beginsName(event)) {
+    act = typeDigits;
+  } else if (event.ctrlKey || event.metaKey) {
     // The browser undoes the typing in the field.
     act = event.key.toLowerCase() === "z" && !event.shiftKey && !field.value && undo;
   } else if (event.target === field) {
@@ -168,7 +214,7 @@ function onKey(event) {
     const digit = !event.shiftKey && !/^\p{L}$/u.test(event.key) && /^Digit(\d)$/.exec(event.code);
     const key = digit ? digit[1] : event.key;
     const name = key === "-" ? data.background : state.slots[DIGITS.indexOf(key)];
-    act = name ? () => label(name) : {
+    act = name ? () => labelByKey(name) : {
       ArrowLeft: () => go(state.current - 1),
       ArrowRight: () => go(state.current + 1),
       Delete: () => label(""),
@@ -185,19 +231,20 @@ function onKey(event) {
 
 startPage(refresh).then(() => {
   document.addEventListener("keydown", onKey);
+  document.addEventListener("pointerdown", () => (digits = null));
   document.querySelector("form").onsubmit = (event) => {
     event.preventDefault();
     if (typedName()) labelAsTyped();
   };
   field.oninput = showClasses;
-  byId("back").onclick = () => go(state.current - 1);
-  byId("skip").onclick = () => go(state.current + 1);
+  byId("back").onclick = () => leaveFor(state.current - 1);
+  byId("skip").onclick = () => leaveFor(state.current + 1);
   byId("clear").onclick = () => label("");
   byId("undo").onclick = undo;
   byId("save").onclick = save;
   clips.forEach((clip, place) => {
     clip.onclick = () => {
-      go(place);
+      leaveFor(place);
       scrollTo(0, 0);
     };
   });

@@ -32,7 +32,13 @@ const frameToMark = () => clamp(player.frame, excerpt().first, excerpt().stop - 
 const percent = (frames) => `${(100 * frames) / frameCount()}%`;
 const ownEntries = () => data.excerpts.map((each, place) => entryOf(each, state.answers[place]));
 const ownIds = () => ownEntries().map(({ id }) => id);
-const entriesToSave = () => [...noticed.others, ...ownEntries().filter((entry) => entry.answer.version)];
+
+// An acceptance that was undone is saved only if it takes back a saved one.
+function entriesToSave() {
+  const entries = remembered();
+  const counts = (entry) => entry.answer.accepted || signatureOf(entry) || entries.get(entry.id)?.former.length;
+  return [...noticed.others, ...ownEntries().filter((entry) => entry.answer.version && counts(entry))];
+}
 
 // Read the state of this page, and what other pages of the project have answered.
 function refresh() {
@@ -88,7 +94,10 @@ function edit(change) {
 function undo() {
   const last = state.undo.pop();
   if (!last) return;
-  putAnswer(last.place, last.answer);
+  // To take back an acceptance is a new answer, with a time of its own.
+  const { version } = state.answers[last.place];
+  const isAcceptance = JSON.stringify(version?.events ?? []) !== JSON.stringify(last.answer.version?.events ?? []);
+  putAnswer(last.place, isAcceptance ? givenNow(last) : { ...last.answer, version });
   addLanes([last.answer]);
   go(last.place);
 }

@@ -5,7 +5,7 @@
 //   changedAt  when it was given, ms
 //   savedAt    when it was saved, ms, or null; `savedBy` is the page that did
 // A signature is a text that is equal for equal answers, and empty for none. Each page defines signatureOf(entry),
-// signatureInTable(entry), which is undefined for an unknown video, and titleOf(entry).
+// signatureInTable(entry), which is undefined for an unknown video, titleOf(entry) and givenNow(entry).
 const MEMORY = `cocon answers ${data.project}`;
 const MADE = Date.parse(data.made);
 
@@ -101,7 +101,7 @@ function listenToNotices(refresh) {
     changeRemembered((entries) => {
       for (const entry of sortedEntries().offered) {
         const former = [...entry.former, signatureInTable(entry)].filter(Boolean);
-        entries.set(entry.id, { ...entry, former, changedAt: Date.now(), savedAt: null });
+        entries.set(entry.id, { ...entry, answer: givenNow(entry), former, changedAt: Date.now(), savedAt: null });
       }
     });
     refresh();

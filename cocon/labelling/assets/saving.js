@@ -9,7 +9,8 @@ function cell(text = "") {
 // Download rows, which have their cells by column, as labels.csv.
 function downloadTable(rows) {
   // The second copy of the label tells a later edit by hand from the answer that was given here.
-  const filled = rows.map((row) => ({ ...row, ...data.constant, accepted_label: row.label }));
+  const save = `${data.made}/${new Date().toISOString()}`;
+  const filled = rows.map((row) => ({ ...row, ...data.constant, accepted_label: row.label, cocon_save: save }));
   const lines = [data.columns, ...filled.map((row) => data.columns.map((column) => row[column]))];
   const text = lines.map((cells) => `${cells.map((each) => cell(each)).join(",")}\r\n`).join("");
   // Bytes of file names that are no UTF-8 came as lone surrogates. Excel needs the byte order mark.

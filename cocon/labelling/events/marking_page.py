@@ -2,17 +2,15 @@
 
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-from cocon.datasets.chunks import range_id
 from cocon.files import write_text
 from cocon.labelling.events.excerpts import Excerpt
 from cocon.labelling.events.playback import prepare_playback
-from cocon.labelling.page import dated_rows, render_page, shared_data
+from cocon.labelling.page import render_page, shared_data
 from cocon.migrations.browser_answers import script_for_marks
 from cocon.own.tables.columns import CARRIED
 from cocon.own.tables.label_table import LabelTable
@@ -24,7 +22,6 @@ from cocon.timelines.classifier.intervals import merged
 from cocon.timelines.evaluation.summary import natural
 from cocon.timelines.marking.recordings import Recordings
 from cocon.timelines.recordings.events import Event
-from cocon.video import Span
 
 #: Classes may overlap from the start if so large a share of the events' time does; less is carelessness.
 _OVERLAPPING = 0.01
@@ -50,10 +47,7 @@ def write_marking_page(
     Raises:
         ConfigError: an excerpt cannot be shown.
     """
-    withdrawn = [event for event in recordings.answered if not event.label]
-    table = table_to_mark(replace(recordings, events=[*recordings.events, *withdrawn]), excerpts)
-    answered = {range_id(e.recording, Span(e.start, e.end)): time for e, time in recordings.answered.items()}
-    rows = [row | {CARRIED: "yes"} for _, row in dated_rows(table, answered)]
+    table = table_to_mark(recordings, excerpts)
     playbacks = prepare_playback(excerpts, recordings.paths, shards)
     shown = [
         {"row": row, "reason": excerpt.reason, **_in_frames(excerpt, playback.times_F)}
@@ -61,7 +55,7 @@ def write_marking_page(
     ]
     data = {
         **shared_data(title, table),
-        "rows": rows,
+        "rows": recordings.carried_rows(),
         "excerpts": shown,
         "classes": sorted(classes_in(recordings.events), key=natural),
         "overlap": _classes_overlap(recordings.events),

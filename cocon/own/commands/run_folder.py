@@ -102,6 +102,29 @@ def stored_project(folder: Path, config: Config, files: Sequence[Path]) -> tuple
     return name, section if isinstance(section, FolderDataset) else None
 
 
+def table_of_last_answers(
+    folder: Path, choices: Choices, config: Config, files: Sequence[Path]
+) -> Path | None:
+    """Return the table that a folder's run is given, or one with the later answers that it lacks.
+
+    The arguments are those of :func:`describe_folder`.
+
+    Raises:
+        DatasetError: a table that no page has saved lacks answers that were saved after it.
+    """
+    name, stored = stored_project(folder, config, files)
+    if not (stored and takes_any_table(stored) and (config.results / name).is_dir()):
+        return choices.table
+    if name not in config.listed_datasets:
+        config = _with(Path(f"{name}.yaml"), files)
+    section = _chosen_section(name, config, choices)
+    if section.is_multi_label or section.videos.resolve() != folder.resolve():
+        return choices.table
+    answers = guide_for(config, name, section).answers(config.results / name, section)
+    with reading_of(section).applied():
+        return answers.for_run(dry_run=choices.dry_run) or choices.table
+
+
 def _with(settings: Path, files: Sequence[Path]) -> Config:
     """Load the files of a configuration, with a project's settings on top of the first."""
     return load_config(files[0], settings, *files[1:], lenient=True)

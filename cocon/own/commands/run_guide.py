@@ -16,6 +16,8 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.unlabelled import takes_any_table, uses_unlabelled
 from cocon.errors import ConfigError, DatasetError
+from cocon.own.answers.clips import ClipAnswers
+from cocon.own.answers.project import ProjectAnswers
 from cocon.own.commands.run_following import disagreement
 from cocon.own.folder.folder_table import unlisted
 from cocon.own.folder.following import is_followed
@@ -74,11 +76,13 @@ class Guide:
         config: the configuration.
         name: the name of the data set.
         preloaded: commands whose imports are worth starting while Snakemake plans.
+        answers: reads what has been answered on the pages of ``cocon suggest``.
     """
 
     config: Config
     name: str
     preloaded: ClassVar[tuple[str, ...]] = ()
+    answers: ClassVar[type[ProjectAnswers]] = ClipAnswers
 
     @property
     def results(self) -> Path:

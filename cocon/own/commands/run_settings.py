@@ -15,7 +15,13 @@ from cocon.config.advised_commands import OPTIONS_OF_KEYS
 from cocon.config.load import first_file
 from cocon.config.schema import Columns, Config
 from cocon.errors import ConfigError
-from cocon.own.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
+from cocon.own.commands.run_folder import (
+    chosen_keys,
+    describe_folder,
+    names_folder,
+    stored_settings,
+    table_of_last_answers,
+)
 from cocon.own.commands.run_guide import Choices
 from cocon.own.commands.run_tables import one_table
 from cocon.own.setup.subjects import Subjects
@@ -49,9 +55,10 @@ def with_settings_of_targets(
         resolved_targets = [target]
         settings_files: list[Path] = []
         if names_folder(target) and not folder.resolve().is_relative_to(config.results.resolve()):
-            resolved_targets, settings_files = describe_folder(
-                folder, choices, config, [base_file, *options.configfile]
-            )
+            files = [base_file, *options.configfile]
+            if len(options.targets) == 1:
+                choices = replace(choices, table=table_of_last_answers(folder, choices, config, files))
+            resolved_targets, settings_files = describe_folder(folder, choices, config, files)
         elif name not in config.listed_datasets and Path(f"{name}.yaml").is_file():
             settings_files = [Path(f"{name}.yaml")]  # for a folder, by an earlier run
         targets += resolved_targets

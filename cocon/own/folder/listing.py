@@ -37,10 +37,8 @@ from cocon.own.labels.table import need_videos_and_labels
 from cocon.own.partners.cameras import without_other_media
 from cocon.own.split.grouping import with_whole_groups
 from cocon.own.tables.columns import (
-    ACCEPTED_AT,
-    ACCEPTED_LABEL,
     COLUMNS,
-    PROJECT,
+    OF_THE_PAGE,
     Row,
     read_rows,
     split_number,
@@ -242,7 +240,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
     if ranges:
         table.notes.append(str(ranges))
         read += [ranges.start, ranges.end]
-    table.read_only([*read, ACCEPTED_AT, ACCEPTED_LABEL, PROJECT])
+    table.read_only([*read, *OF_THE_PAGE])
     return ranges
 
 

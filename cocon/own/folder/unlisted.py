@@ -7,7 +7,7 @@ from pathlib import Path, PurePath
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, role_of
 from cocon.files.videos import video_id, videos_below
-from cocon.own.tables.columns import Row, is_total
+from cocon.own.tables.columns import ACCEPTED_LABEL, Row, is_total
 from cocon.own.tables.split_column import role_of_empty_cells
 from cocon.own.tables.time_columns import RangeColumns
 from cocon.signals.recordings import signals_below
@@ -95,7 +95,7 @@ def _complete_split(column: str, rows: Sequence[dict[str, str]], added: Sequence
     empty_means_train = role_of_empty_cells(row.get(column, "") for row in rows) == TRAIN
     for row, role in zip(rows, roles, strict=True):
         if role == TEST and not row["label"]:
-            row[column] = "none"
+            row[column] = TRAIN if row.get(ACCEPTED_LABEL) else "none"  # withdrawn, as on a page
         elif empty_means_train and not row.get(column):
             row[column] = TRAIN
     for row in added:

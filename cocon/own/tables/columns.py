@@ -3,7 +3,7 @@
 import re
 import shlex
 from collections.abc import Collection, Iterable, Mapping
-from datetime import datetime
+from datetime import UTC, datetime
 from pathlib import Path
 
 from cocon.config.schema import Columns
@@ -40,6 +40,10 @@ ACCEPTED_LABEL = "accepted_label"
 CARRIED = "carried_over"
 #: The column by which a table of ``cocon suggest`` or of its pages names its project.
 PROJECT = "cocon_project"
+#: The column that tells one save from another: when its page was made, a slash, and when it was saved.
+SAVE = "cocon_save"
+#: All columns that a page adds to a table.
+OF_THE_PAGE = (PROJECT, ACCEPTED_AT, ACCEPTED_LABEL, SAVE, CARRIED)
 #: What pandas and NumPy write for an empty cell.
 EMPTY = frozenset({"nan", "NaN", "<NA>"})
 #: Matches the columns and tiers that hold no behaviours.
@@ -177,9 +181,15 @@ def is_edited(row: Mapping[str, str]) -> bool:
     return ACCEPTED_LABEL in row and row[ACCEPTED_LABEL] != row.get("label", row[ACCEPTED_LABEL])
 
 
-def accepted_at(row: Mapping[str, str]) -> float:
-    """Return when a row was answered on a page, in seconds since 1970; 0 if it does not say."""
+def seconds_of(cell: str) -> float:
+    """Return the time in a cell that a page has written, in seconds since 1970; 0 if it has none."""
     try:
-        return datetime.fromisoformat(row.get(ACCEPTED_AT, "")).timestamp()
+        return datetime.fromisoformat(cell).timestamp()
     except ValueError:
         return 0.0
+
+
+def time_cell(seconds: float) -> str:
+    """Return a time in seconds since 1970 as a page writes it; "" for 0."""
+    cell = datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds")
+    return cell.replace("+00:00", "Z") if seconds else ""

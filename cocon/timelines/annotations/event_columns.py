@@ -9,11 +9,8 @@ from cocon.config.schema import Columns
 from cocon.datasets.manifest import role_of
 from cocon.errors import DatasetError
 from cocon.own.tables.columns import (
-    ACCEPTED_AT,
-    ACCEPTED_LABEL,
-    CARRIED,
     COLUMNS,
-    PROJECT,
+    OF_THE_PAGE,
     REMARKS,
     Row,
     is_total,
@@ -235,8 +232,7 @@ def _layout(
     # The individual is a better group than its arena.
     subject = next(iter(named(others, (*_SUBJECT, person, *_ARENA)).values()), "")
     arena = next(iter(named(others, _ARENA).values()), "") if has_layout else ""
-    of_the_page = ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
-    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, *of_the_page])
+    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, *OF_THE_PAGE])
     user = observer if named([observer], USERS) and not columns.observer else ""
     return Layout(video, labels, times, observer, subject, roles, ours, arena, user)
 

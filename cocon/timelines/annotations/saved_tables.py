@@ -14,7 +14,7 @@ from itertools import combinations, product
 from pathlib import Path
 from typing import NamedTuple
 
-from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT
+from cocon.own.tables.columns import OF_THE_PAGE
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export
 from cocon.timelines.annotations.observers import SecondOpinion
@@ -31,7 +31,7 @@ def has_saved_columns(path: Path, times: Sequence[str]) -> bool:
     with contextlib.suppress(OSError), path.open(encoding="utf-8-sig", errors="replace") as file:
         # A spreadsheet may have saved it again with semicolons.
         header = file.readline(200).strip().replace(";", ",").split(",")
-        optional = {"group", PROJECT, ACCEPTED_AT, ACCEPTED_LABEL, CARRIED}
+        optional = {"group", *OF_THE_PAGE}
         return header[:5] == ["video", *times, "label", "split"] and set(header[5:]) <= optional
     return False
 

@@ -21,7 +21,7 @@ from cocon.own.commands.run_guide import Choices, Guide
 from cocon.own.partners.observed import with_own_files
 from cocon.own.tables.layout import layout_to_train
 from cocon.text.terminal import aligned, duration, printable, say
-from cocon.timelines.marking.saved_marks import check_marks_are_used
+from cocon.timelines.marking.saved_marks import RecordingAnswers
 from cocon.timelines.motifs.names import read_motif_names
 from cocon.timelines.motifs.result import MOTIFS, former_motifs
 from cocon.timelines.recordings.events import NONE, Event, read_events
@@ -39,6 +39,7 @@ class RecordingsGuide(Guide):
     """Tells the user how the annotations, tracks and sensors were read, and what the run will take."""
 
     preloaded = ("index", "events")  # after a corrected table, these are the first jobs
+    answers = RecordingAnswers
 
     @staticmethod
     def keys_to_take_over(section: FolderDataset) -> dict[str, Any]:
@@ -77,7 +78,7 @@ class RecordingsGuide(Guide):
             say(f"{settings}: now with the full frame too, since a crop may miss a quick event")
 
     def check_table(self, section: FolderDataset, listing: Listing, choices: Choices) -> None:
-        """Also check the options of motifs, and that the table has the saved marks."""
+        """Also check the options of motifs."""
         assert isinstance(listing, Untrimmed)
         if choices.motifs:
             check_motifs_possible(section, listing)
@@ -88,7 +89,6 @@ class RecordingsGuide(Guide):
                 f"{self.name} has no motifs to name", "they need recordings without events, and --motifs K"
             )
         super().check_table(section, listing, choices)
-        check_marks_are_used(self.results, section, dry_run=choices.dry_run)
 
     def _check_names(self, table: Path) -> None:
         """Raise DatasetError if the names of motifs have a fault, and warn if their motifs are not there."""

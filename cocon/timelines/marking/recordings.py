@@ -12,7 +12,8 @@ from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.errors import CoConError, DatasetError
 from cocon.own.known.set_aside import read_set_aside
 from cocon.own.partners.observed import with_own_files
-from cocon.own.tables.label_table import LabelTable
+from cocon.own.tables.columns import ACCEPTED_AT, CARRIED, time_cell
+from cocon.own.tables.label_table import LabelTable, Row
 from cocon.own.tables.table_owner import project_cell, read_settings
 from cocon.shards.ranges import range_of
 from cocon.timelines.annotations.read import annotation_files
@@ -40,6 +41,7 @@ class Recordings:
         project: how a table names their project.
         answered: when events were answered, in seconds since 1970, as far as saved tables say so. Those
             without a label are time whose marks have been withdrawn.
+        is_of_table: whether the events were read from the project's table, and not from its results.
     """
 
     paths: Mapping[str, Path]
@@ -50,6 +52,7 @@ class Recordings:
     has_own_columns: bool = False
     project: str = ""
     answered: Mapping[Event, float] = field(default_factory=dict)
+    is_of_table: bool = False
 
     def row(self, recording: str, span: Span | None, label: str, split: str) -> Video:
         """Return one row of a table.
@@ -81,6 +84,16 @@ class Recordings:
         suggested = [self.row(recording, span, "", split) for recording, span, split in excerpts]
         table = LabelTable.of(rows, suggested, self.project)
         return table.renamed(SAVED_TIME_COLUMNS) if self.has_own_columns else table
+
+    def carried_rows(self) -> list[Row]:
+        """Return the rows of the table and those of the withdrawn time, with the times of their answers."""
+        withdrawn = [event for event in self.answered if not event.label]
+        times = {
+            f"{range_id(event.recording, Span(event.start, event.end))}\n{event.label}": time_cell(time)
+            for event, time in self.answered.items()
+        }
+        rows = replace(self, events=[*self.events, *withdrawn]).table([]).rows
+        return [row | {ACCEPTED_AT: times.get(key, ""), CARRIED: "yes"} for key, row in rows.items()]
 
     def _unknown_rows(self, recording: str, events: Sequence[Event]) -> list[Video]:
         """Return the rows which say that the rest of a recording is unknown.
@@ -165,7 +178,8 @@ def recordings_in_table(settings: FolderDataset) -> Recordings:
     paths = {name: recording.video.path for name, recording in listed.items()}
     groups = {name: name for name in paths} | {row.id: row.group for row in rows if row.group != row.id}
     test_only = frozenset(name for name, recording in listed.items() if recording.is_tested(split))
-    return Recordings(paths, groups, test_only, events, {}, has_own_columns=settings.columns != Columns())
+    has_own_columns = settings.columns != Columns()
+    return Recordings(paths, groups, test_only, events, {}, has_own_columns, is_of_table=bool(settings.table))
 
 
 def _is_newer(table: Path, result: Path) -> bool:

@@ -1,14 +1,15 @@
-"""No order of suggesting, saving and running loses a mark. test_marking_page.py adds the browser."""
+"""No order of suggesting, saving and running loses a mark."""
 
 import contextlib
 import csv
 import json
-import os
 import re
 import shutil
 import tempfile
+import time
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from hypothesis import HealthCheck, Phase, seed, settings
@@ -28,17 +29,25 @@ from cocon.config.load import load_config
 from cocon.datasets.manifest import write_manifest
 from cocon.errors import DatasetError
 from cocon.labelling.suggestions import suggest
-from cocon.own.commands.run_folder import Choices, describe_folder
+from cocon.own.answers.kept import ANSWERS, KeptAnswers
+from cocon.own.commands.run_folder import Choices, describe_folder, table_of_last_answers
 from cocon.own.partners.given_views import GivenViews
-from cocon.own.tables.columns import PROJECT
+from cocon.own.tables.columns import PROJECT, SAVE, time_cell
 from cocon.own.tables.table_owner import read_settings
 from cocon.timelines.annotations import NONE
+from cocon.timelines.recordings.events import Event, write_events
 from cocon.timelines.recordings.listing import list_untrimmed
+from tests.browsers import save as download
+from tests.browsers import visit
 from tests.releases.archives import begin_with
 from tests.workflow.test_observed import write_tracks
 
+if TYPE_CHECKING:
+    from playwright.sync_api import Page as Tab
+
 CONFIG = PROGRAM / "config.yaml"
 RESULTS = Path("results/rec")
+JOINED = Path("rec.answers.csv")
 Page = dict[str, Any]
 Mark = tuple[str, float]
 
@@ -46,7 +55,9 @@ Mark = tuple[str, float]
 def start_run(table: str | None = None, **choices: Any) -> list[Mark]:
     """Do all that ``cocon run`` does before its jobs, and return the events that these would learn."""
     chosen = Choices(table=Path(table) if table else None, views=GivenViews.of(None, 20), **choices)
-    describe_folder(Path("rec"), chosen, load_config(CONFIG), [CONFIG])
+    config = load_config(CONFIG)
+    chosen = replace(chosen, table=table_of_last_answers(Path("rec"), chosen, config, [CONFIG]))
+    describe_folder(Path("rec"), chosen, config, [CONFIG])
     events = list_untrimmed(read_settings(RESULTS)).table_events
     return sorted((f"{event.recording}.csv", event.start) for event in events if event.label == "shake")
 
@@ -89,14 +100,16 @@ def marks_in(rows: list[dict[str, str]]) -> list[Mark]:
 def save(page: Page, places: set[int], path: str) -> list[Mark]:
     """Save as a browser that remembers nothing, with an event in some excerpts; return all marks."""
     rows = list(page["rows"])
+    now = time_cell(time.time())
+    constant = page["constant"] | {SAVE: f"{page['made']}/{now}"}
     for place in sorted(places):
-        row = page["excerpts"][place]["row"]
+        row = {"accepted_at": now} | page["excerpts"][place]["row"]
         middle = f"{float(row['start']) + 1:.3f}"
         rows += [row | {"end": middle, "label": "shake"}, row | {"start": middle, "label": NONE}]
     with open(path, "w", newline="") as file:
         table = csv.DictWriter(file, page["columns"])
         table.writeheader()
-        table.writerows(row | page["constant"] | {"accepted_label": row["label"]} for row in rows)
+        table.writerows(row | constant | {"accepted_label": row["label"]} for row in rows)
     return marks_in(rows)
 
 
@@ -138,7 +151,7 @@ class Lab(RuleBasedStateMachine):
         self.tables[name] = save(page, places, name)
         if then_run:
             self.seen.update(*self.tables.values())
-            assert start_run(name) == self.tables[name]
+            assert start_run(name) == sorted(self.seen)
 
     @precondition(lambda self: self.tables)
     @rule()
@@ -163,38 +176,48 @@ def test_every_page_has_each_saved_mark_once(unlabelled: Path) -> None:
 
 
 @pytest.mark.usefixtures("project")
-def test_overwritten_marks_are_offered_in_a_table_until_that_is_deleted(
-    caplog: pytest.LogCaptureFixture,
-) -> None:
+def test_overwritten_marks_count_until_they_are_discarded(capsys: pytest.CaptureFixture[str]) -> None:
     page = next_page()
     anns = save(page, {0}, "labels.csv")
     start_run("labels.csv")
     bobs = save(page, {1}, "labels.csv")
+    saved = Path("labels.csv").read_bytes()
     start_run(dry_run=True)
-    assert not list(Path().glob("joined*"))
-    assert start_run() == start_run() == bobs
-    assert "4.0 s that were marked and saved; --table joined_labels_1.csv has all marks" in caplog.text
-    (joined,) = Path().glob("joined*")
-    assert marks_in(list(csv.DictReader(joined.read_text().splitlines()))) == sorted(anns + bobs)
-    joined.unlink()
-    assert marks_in(next_page()["rows"]) == bobs
+    assert not JOINED.exists()
+    assert start_run() == sorted(anns + bobs)
+    assert "labels.csv lacks the answers about 4.0 s" in capsys.readouterr().out
+    written = JOINED.stat().st_mtime_ns
+    assert start_run() == start_run("labels.csv") == sorted(anns + bobs)
+    assert (JOINED.stat().st_mtime_ns, Path("labels.csv").read_bytes()) == (written, saved)
+    JOINED.unlink()
+    (RESULTS / ANSWERS).unlink()
+    assert start_run("labels.csv") == marks_in(next_page()["rows"]) == bobs
 
 
 @pytest.mark.usefixtures("project")
-def test_a_run_stops_rather_than_leave_out_the_latest_marks() -> None:
-    first = save(next_page(), {0}, "labels.csv")
-    with pytest.raises(DatasetError, match=r"would not use 4\.0 s .* in labels\.csv"):
+def test_a_run_takes_the_latest_marks_or_stops() -> None:
+    save(next_page(), {0}, "labels.csv")
+    with pytest.raises(DatasetError, match=r"would not use the later answers in labels\.csv, about 4\.0 s"):
         start_run()
     start_run("labels.csv")
-    os.utime("labels.csv", (1e9, 1e9))
     both = save(next_page(), {0}, "labels (1).csv")
-    with pytest.raises(DatasetError, match=r"would not use 4\.0 s") as refusal:
-        start_run("labels.csv")
-    assert refusal.value.hint.startswith("--table 'labels (1).csv' has all marks")
-    Path("aside").mkdir()
-    Path("labels (1).csv").rename("aside/labels.csv")
-    assert start_run() == first
-    assert start_run("aside/labels.csv") == both
+    assert start_run("labels.csv") == both
+
+
+@pytest.mark.usefixtures("project")
+def test_a_row_that_is_deleted_before_any_command_sees_its_table_stays_deleted() -> None:
+    (first,) = save(next_page(), {0}, "labels.csv")
+    start_run("labels.csv")
+    both = save(next_page(), {0}, "labels.csv")
+    Path("labels.csv").write_text(re.sub(r".*shake.*,yes\n", "", Path("labels.csv").read_text()))
+    assert start_run() == marks_in(next_page()["rows"]) == [mark for mark in both if mark != first]
+    assert not JOINED.exists()
+
+
+@pytest.mark.usefixtures("project")
+def test_the_marks_that_an_earlier_release_has_kept_count() -> None:
+    write_events(RESULTS / "marks/0001.csv", [Event("a", 90, 92, "shake", "train", "a")])
+    assert marks_in(next_page()["rows"]) == [("a.csv", 90)]
 
 
 @pytest.mark.usefixtures("project")
@@ -223,11 +246,11 @@ def test_marks_stay_in_their_project(names_its_project: bool, caplog: pytest.Log
     assert marks_in(next_page()["rows"]) == marks
     assert marks_in(next_page(results=other)["rows"]) == []
     assert ("may be of the project rec" in caplog.text) != names_its_project
-    assert not (other / "marks").exists()
+    assert not KeptAnswers.read(other / ANSWERS).seen
 
 
 @pytest.mark.usefixtures("project")
-def test_marks_that_have_crossed_leave_the_state_again() -> None:
+def test_marks_that_have_crossed_are_not_kept() -> None:
     page = next_page()
     page["columns"].remove(PROJECT)
     save(page | {"constant": {}}, {0}, "labels.csv")
@@ -240,14 +263,12 @@ def test_marks_that_have_crossed_leave_the_state_again() -> None:
 
 @pytest.mark.usefixtures("project")
 @pytest.mark.parametrize(("year", "expected"), [(2010, "twitch"), (1990, "shake")])
-def test_an_excerpt_that_was_accepted_after_the_table_was_written_corrects_it(
-    year: int, expected: str
-) -> None:
+def test_an_excerpt_counts_as_it_was_accepted_last(year: int, expected: str) -> None:
     page = next_page()
+    accept(page, 0, 2001)
     save(page, {0}, "labels.csv")
     start_run("labels.csv")
-    os.utime("labels.csv", (1e9, 1e9))  # in 2001
-    page["excerpts"][0]["row"]["accepted_at"] = f"{year}-01-01T00:00:00.000Z"
+    accept(page, 0, year)
     save(page, {0}, "labels (1).csv")
     Path("labels (1).csv").write_text(Path("labels (1).csv").read_text().replace("shake", "twitch"))
     assert sorted(row["label"] for row in next_page()["rows"] if row["label"]) == [NONE, expected]
@@ -286,8 +307,44 @@ def test_edits_by_hand_count_in_a_folder_that_has_the_earlier_table(has_next_rou
     if has_next_round:
         save(next_page(), set(), "labels.csv")
         assert table.read_text().count("2003-01-01T00:00:00.123Z") == 2
-        assert not list(Path().glob("joined*"))
     shutil.copy(table, "tabs/b.csv")
     start_run("tabs")
     events = list_untrimmed(read_settings(RESULTS)).table_events
     assert sorted(event.label for event in events if event.label != NONE) == ["shake", "twitch"]
+
+
+@pytest.mark.usefixtures("project")
+def test_a_later_save_corrects_a_folder_of_tables() -> None:
+    page = next_page()
+    Path("tabs").mkdir()
+    save(page, {0}, "tabs/a.csv")
+    start_run("tabs")
+    save(page, {0}, "labels.csv")
+    Path("labels.csv").write_text(Path("labels.csv").read_text().replace("shake", "twitch"))
+    with pytest.raises(DatasetError, match=r"later answers in labels\.csv"):
+        start_run()
+    assert sorted(row["label"] for row in next_page()["rows"] if row["label"]) == [NONE, "twitch"]
+
+
+@pytest.mark.browser
+@pytest.mark.usefixtures("project")
+@pytest.mark.parametrize("keys", ["PageUp u Enter", "z"], ids=["cannot tell", "undo"])
+def test_an_event_that_is_taken_back_on_its_page_stays_unknown(tab: "Tab", keys: str) -> None:
+    def press(some: str) -> None:
+        for key in some.split():
+            tab.keyboard.press(key)
+
+    next_page()
+    visit(tab, Path("label.html").absolute())
+    press("n s h a k e Enter 1 Enter 1 Enter")
+    download(tab, Path("labels.csv"))
+    assert len(start_run("labels.csv")) == 2
+    press(keys)
+    download(tab, Path("labels.csv"))
+    (left,) = marks_in(next_page()["rows"])
+    visit(tab, Path("label.html").absolute())
+    assert not tab.locator(".notice:visible").count()
+    press("- Enter")
+    download(tab, Path("labels.csv"))
+    assert start_run() == [left]
+    assert not JOINED.exists()
