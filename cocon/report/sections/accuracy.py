@@ -19,7 +19,7 @@ from cocon.evaluation.metrics import TRADEOFFS, ranks_of
 from cocon.evaluation.paper import SOURCES, figures_beside
 from cocon.registry.pretrainings import PRETRAININGS, RANDOM
 from cocon.registry.protocols import PROTOCOLS
-from cocon.registry.views import ENSEMBLES
+from cocon.registry.views import ENSEMBLES, view_named
 from cocon.report.charts import element
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.style import mark_of
@@ -86,7 +86,9 @@ def _single_views(headline: Headline) -> str:
     changes = [
         f"{view} from {100 * cells[RANDOM].value:.1f} to {100 * cells[headline.pretraining].value:.1f} %"
         for view, cells in headline.table.cells.items()
-        if view not in ENSEMBLES and cells.keys() >= {RANDOM, headline.pretraining}
+        if view not in ENSEMBLES
+        and view_named(view).is_encoded
+        and cells.keys() >= {RANDOM, headline.pretraining}
     ]
     return (
         f"Against an untrained encoder, pretraining takes {', '.join(changes)} in top-1." if changes else ""

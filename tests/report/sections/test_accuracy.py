@@ -173,5 +173,5 @@ def test_the_top_says_what_pretraining_does_to_each_view(tmp_path: Path) -> None
         for view, pair in figures.items()
         for pretraining, top1 in zip(("random", "cocon"), pair, strict=True)
     ]
-    sentence = shown(accuracy, summarised(tmp_path, rows)).texts("p.prose")[0]
+    sentence = shown(accuracy, summarised(tmp_path, rows)).texts(".prose")[0]
     assert sentence.endswith("takes rgb from 17.0 to 50.0 %, flow from 47.0 to 77.0 % in top-1.")
