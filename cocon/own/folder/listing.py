@@ -35,15 +35,13 @@ from cocon.own.split.folds import UNASSIGNED
 from cocon.own.split.grouping import Clip, Known
 from cocon.own.split.steps import deal_as_configured, grouped_videos, split_clips
 from cocon.own.tables.columns import (
-    ACCEPTED_AT,
-    ACCEPTED_LABEL,
     COLUMNS,
-    PROJECT,
+    OF_THE_PAGE,
     Row,
-    name_groups,
     read_rows,
     split_number,
 )
+from cocon.own.tables.group_column import name_groups
 from cocon.own.tables.ranges import with_ranges
 from cocon.own.tables.split_column import name_flagged_split, role_in_cell
 from cocon.own.tables.time_columns import RangeColumns, range_columns
@@ -214,7 +212,7 @@ def open_labels(settings: FolderDataset, path: Path) -> Iterator[Table]:
         )
     with TrainingReader.of_dataset(settings).open(path, [settings.videos]) as table:
         need_videos_and_labels(table)
-        name_groups(table)
+        name_groups(table, but=settings.columns.names)
         if not (settings.folds or settings.follow_folders):
             name_flagged_split(table)
         yield table
@@ -253,7 +251,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
     if ranges:
         table.notes.append(str(ranges))
         read += [ranges.start, ranges.end]
-    table.read_only([*read, ACCEPTED_AT, ACCEPTED_LABEL, PROJECT])
+    table.read_only([*read, *OF_THE_PAGE])
     return ranges
 
 

@@ -3,7 +3,7 @@
 import re
 import shlex
 from collections.abc import Collection, Iterable, Mapping
-from datetime import datetime
+from datetime import UTC, datetime
 from pathlib import Path
 
 from cocon.config.schema import Columns
@@ -40,9 +40,10 @@ ACCEPTED_LABEL = "accepted_label"
 CARRIED = "carried_over"
 #: The column by which a table of ``cocon suggest`` or of its pages names its project.
 PROJECT = "cocon_project"
-_WHO = ("subject", "participant", "person", "individual", "patient", "animal", "performer", "actor", "signer")
-#: The names of a column that says who is seen. The first that a table has counts.
-_PERSONS = tuple(f"{word}{more}" for word in _WHO for more in ("", " id", " name", " number", " no"))
+#: The column that tells one save from another: when its page was made, a slash, and when it was saved.
+SAVE = "cocon_save"
+#: All columns that a page adds to a table.
+OF_THE_PAGE = (PROJECT, ACCEPTED_AT, ACCEPTED_LABEL, SAVE, CARRIED)
 #: What pandas and NumPy write for an empty cell.
 EMPTY = frozenset({"nan", "NaN", "<NA>"})
 #: Matches the columns and tiers that hold no behaviours.
@@ -113,18 +114,6 @@ def usual_column(table: Table, key: str, *, events: bool = False, but: Collectio
     return next(iter(candidates or named(available, _RARER[key]).values()), "")
 
 
-def column_of_persons(columns: Iterable[str]) -> str:
-    """Return the column that says who is seen, such as ``subject``, or "" if there is none."""
-    return next(iter(named(columns, _PERSONS).values()), "")
-
-
-def name_groups(table: Table) -> None:
-    """Make the column "group" of one that names two or more persons, if an open table of clips lacks it."""
-    column = "" if "group" in table.columns else column_of_persons(table.free_columns)
-    if column and len({row[column] for row in table.peek().values()} - {"", *EMPTY}) > 1:
-        table.rename(column, "group")
-
-
 def split_number(column: str) -> str:
     """Return the number in a column's name such as ``split_2``, or "" for other columns."""
     match = _NUMBERED.fullmatch(look_alike(column))
@@ -192,9 +181,15 @@ def is_edited(row: Mapping[str, str]) -> bool:
     return ACCEPTED_LABEL in row and row[ACCEPTED_LABEL] != row.get("label", row[ACCEPTED_LABEL])
 
 
-def accepted_at(row: Mapping[str, str]) -> float:
-    """Return when a row was answered on a page, in seconds since 1970; 0 if it does not say."""
+def seconds_of(cell: str) -> float:
+    """Return the time in a cell that a page has written, in seconds since 1970; 0 if it has none."""
     try:
-        return datetime.fromisoformat(row.get(ACCEPTED_AT, "")).timestamp()
+        return datetime.fromisoformat(cell).timestamp()
     except ValueError:
         return 0.0
+
+
+def time_cell(seconds: float) -> str:
+    """Return a time in seconds since 1970 as a page writes it; "" for 0."""
+    cell = datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds")
+    return cell.replace("+00:00", "Z") if seconds else ""
