@@ -51,7 +51,7 @@ from cocon.own.labels.cells import manifest_cells
 from cocon.own.split.contents import Contents
 from cocon.own.split.grouping import find_groups, joined_groups
 from cocon.own.tables.columns import EMPTY, Row, split_number
-from cocon.own.tables.group_column import column_of_persons
+from cocon.own.tables.group_column import column_of_persons, without_padding
 from cocon.text.decoding import from_windows_1252
 from cocon.text.words import counted, listed, natural_key
 
@@ -518,7 +518,7 @@ class _Merge:
             group = cells.get("group") or clip.group
             videos.append(Video(path, os.path.join(self._folder, path), cells["label"], group or path, {}))
             own_names = {"folder": clip.place.group if group == clip.group else ""}
-            own_names["person"] = cells[persons] if persons else ""
+            own_names["person"] = without_padding(cells[persons]) if persons else ""
             names.append([(kind, name) for kind, name in own_names.items() if name])
         return joined_groups(videos, Contents(self._settings, videos), names)
 

@@ -37,6 +37,7 @@ from cocon.own.split.steps import deal_as_configured, grouped_videos, split_clip
 from cocon.own.tables.columns import (
     COLUMNS,
     OF_THE_PAGE,
+    PROJECT,
     Row,
     read_rows,
     split_number,

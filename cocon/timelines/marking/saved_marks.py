@@ -89,7 +89,7 @@ class RecordingAnswers(ProjectAnswers):
         if 2 * sum(map(self.has, named)) < len(named):
             return []
         marks = []
-        excerpts = defaultdict(list)
+        excerpts: dict[tuple[str, float], list[float]] = defaultdict(list)
         for row in rows:
             time = seconds_of(row.get(ACCEPTED_AT, ""))
             is_answer = row[column] or (row["end"] and (time or row.get(ACCEPTED_LABEL)))

@@ -15,7 +15,7 @@ from cocon.errors import DatasetError
 from cocon.own.folder import listing as folder
 from cocon.own.labels.cells import combined_labels
 from cocon.own.labels.rows import spell_alike
-from cocon.own.split.grouping import connected
+from cocon.own.split.links import connected
 from cocon.own.tables.columns import Row, read_rows
 from cocon.own.tables.group_column import column_of_persons, without_padding
 from cocon.own.tables.layout import layout_to_train, of_recordings

@@ -6,10 +6,10 @@ from typing import Any
 import numpy as np
 import pytest
 
-from benchmarks.video_files import write
 from cocon.config.schema import FolderDataset
 from cocon.own.folder.listing import list_videos
 from cocon.timelines.recordings.rows import read_table
+from tests.video_files import write
 
 TITLES = ["groups", "group_id", "Mouse", "mouse_id", "RatID", "id_fish", "user", "User ID", "subj"]
 

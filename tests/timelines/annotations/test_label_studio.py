@@ -6,9 +6,9 @@ from math import inf
 
 import pytest
 
-from benchmarks.video_files import moving, write
 from cocon.errors import DatasetError
 from cocon.timelines.annotations import NONE, annotation_files, documents, write_label_studio
+from tests.video_files import moving, write
 
 
 @pytest.fixture(scope="module")
