@@ -4,8 +4,11 @@ from pathlib import Path
 
 from cocon.corrections.correction import Correction, StoredResult
 from cocon.corrections.faults_of_readers import rows_of_shard, todays_listing, videos_of_shard, view_of_shard
+from cocon.corrections.faults_of_trainings import is_pretraining
 from cocon.datasets.frame_folders import reading_of
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.unlabelled import takes_any_table
+from cocon.errors import CoConError
 from cocon.own.partners.cameras import offset_by_names, second_clip
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
@@ -49,6 +52,31 @@ def _is_placed_by_time(result: StoredResult, camera: str, video: Video, file: Pa
         return bool(footage.offset) or second_clip(video, file, rate).span != video.span
 
 
+def _has_divided_groups(result: StoredResult) -> bool:
+    """Up to 0.20.0, names, scenes and re-encoded copies formed groups only in a new table of class folders.
+
+    Such a pretraining would be repeated in any case, since its clips differ. This says why, and asks first
+    if it took long.
+    """
+    section = result.section
+    if not (is_pretraining(result) and section.kind == "folder" and section.form == CLIPS):
+        return False
+    try:
+        former = read_manifest(result.config.results / result.dataset / "manifest.csv")
+        today = {video.id: video for video in todays_listing(result).videos}
+    except CoConError:
+        return False
+    if [video.id for video in former] != list(today):
+        return False
+    regrouped = [(video, today[video.id]) for video in former if today[video.id].group != video.group]
+    if not takes_any_table(section):  # any other group repeats its pretraining
+        return any(TRAIN in now.splits.values() for _, now in regrouped)
+    groups = {now.group for _, now in regrouped}
+    pairs = ((video, today[video.id]) for video in former if today[video.id].group in groups)
+    return any(then.splits == {"1": TRAIN} and now.splits == {"1": TEST} for then, now in pairs)
+
+
 CORRECTIONS = (
+    Correction("divided_groups", "clips that belong together were in different groups", _has_divided_groups),
     Correction("misplaced_camera", "its second videos were paired or aligned wrongly", _has_misplaced_camera),
 )
