@@ -9,6 +9,7 @@ import pytest
 from cocon.corrections.correction import StoredResult
 from cocon.corrections.faults_of_figures import CORRECTIONS
 from cocon.datasets.manifest import Video, write_manifest
+from tests.datasets.cases import film
 from tests.workflow.conftest import config_with, write_table
 
 RESULTS = Path("results/mine")
@@ -39,7 +40,7 @@ def test_a_project_without_a_leak_keeps_its_figures() -> None:
 
 
 def test_a_test_clip_that_is_a_training_file() -> None:
-    shutil.copy("videos/a.mp4", "videos/b.mp4")
+    shutil.copy(film(Path("videos/a.mp4"), "a"), "videos/b.mp4")
     assert touched() == NAMES[:3]
 
 

@@ -20,6 +20,7 @@ from cocon.own.split.contents import Contents
 from cocon.own.split.links import Sets, connected
 from cocon.own.split.names import clips_of_recordings
 from cocon.text.words import natural_key
+from cocon.video import Footage
 
 
 class Known(Flag):
@@ -155,12 +156,13 @@ def _relatives(videos: Sequence[Video], contents: Contents) -> Iterator[tuple[in
 
 
 def _recordings(clips: Sequence[Clip], are_recordings: bool) -> Iterator[list[int]]:
-    """Yield the positions of the clips whose files are named after one recording. Regions have no names."""
+    """Yield the positions of the clips that are named after one recording, except regions and joined files."""
     if all(Known.GIVEN in clip.known for clip in clips):
         return
     positions = defaultdict(list)
     for position, clip in enumerate(clips):
-        if "#xywh=" not in os.fspath(clip.video.location):
+        location = os.fspath(clip.video.location)
+        if "#" not in location or Footage.of(location).is_file:  # parsing would take longer than all else
             positions[clip.video.path].append(position)
     paths = sorted(positions)
     labels = ["" if are_recordings else clips[positions[path][0]].video.label for path in paths]
