@@ -14,6 +14,7 @@ from cocon.datasets.unlabelled import FEWEST_TESTED
 from cocon.errors import CoConError
 from cocon.labelling.suggestions import Suggestion, suggest
 from cocon.own.tables.label_table import LabelTable
+from tests.datasets.cases import rows_in
 from tests.labelling.conftest import COPY, TRUTH, Results, listed
 
 
@@ -126,5 +127,5 @@ def test_labels_that_were_saved_since_the_last_run_are_kept(results: Results, tm
     table.write_text(table.read_text().replace(".mp4,,", ".mp4,walk,", 4))
     second = suggest(results.folder, 6, tmp_path / "next.csv")
     assert not {one.video for one in first} & {one.video for one in second}
-    kept = {(video.path.name, video.splits["1"]) for video in listed(tmp_path / "next.csv") if video.label}
+    kept = {(row["video"], row["split"]) for row in rows_in(tmp_path / "next.csv") if row["label"]}
     assert kept == {(one.video, one.split) for one in first}

@@ -57,7 +57,7 @@ def test_markdown_escapes_all_text() -> None:
         r"| pretraining | loss\_weight | a\|b, rgb | a\|b, my\_view |",
         "| :-- | :-- | --: | --: |",
         "| R\\&D\\_50% | 1 | **57.8** ± 1.2 | \N{EN DASH} |",
-        r"| \[\#1\] \*$x^2~{y}\\z \<a\|b\> c--d | 2 | -3.0\* [-5.0, -1.0] | 38 |",
+        r"| \[\#1\] \*\$x^2\~{y}\\z \<a\|b\> c--d | 2 | -3.0\* [-5.0, -1.0] | 38 |",
         "| chance |  | 4.8 |  |",
         "",
         r"- a\_note",

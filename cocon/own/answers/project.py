@@ -27,8 +27,9 @@ from cocon.own.tables.columns import (
 )
 from cocon.own.tables.label_table import Row
 from cocon.own.tables.table_owner import is_of_project, project_cell
+from cocon.text.messages import report
 from cocon.text.tables import open_table
-from cocon.text.terminal import printable, say
+from cocon.text.terminal import printable
 from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
@@ -121,7 +122,7 @@ class ProjectAnswers(ABC):
             sentence = (
                 f"{self.table} lacks {self._named(lacking)}, so the run takes {self.joined}, which has all"
             )
-            say(f"{printable(sentence)}. {self._how_to_discard()}")
+            report(log, f"{printable(sentence)}. {self._how_to_discard()}")
         elif lacking:
             self._refuse_later(lacking, [path for path, _ in others])
             log.warning(

@@ -49,7 +49,7 @@ from cocon.own.folder.new_clips import (
 )
 from cocon.own.labels.cells import manifest_cells
 from cocon.own.split.contents import Contents
-from cocon.own.split.grouping import find_groups, joined_groups
+from cocon.own.split.grouping import find_groups, joined_groups, joining_files
 from cocon.own.tables.columns import EMPTY, Row, split_number
 from cocon.own.tables.group_column import column_of_persons, without_padding
 from cocon.text.decoding import from_windows_1252
@@ -502,8 +502,19 @@ class _Merge:
         if moved:
             self.notices.append(
                 f"the split of {self._table} follows the groups, and changes for "
-                f"{counted(len(moved), 'clip')}: {listed(moved, 3)}"
+                f"{counted(len(moved), 'clip')}: {listed(moved, 3)}{self._copies_of(moved, clips)}"
             )
+
+    def _copies_of(self, moved: Collection[str], clips: Sequence[_Clip]) -> str:
+        """Return a clause on the files that tie some clips to other groups, or "" if there are none."""
+        videos = [clip.as_split_clip().as_clip(self._folder, is_settled=True).video for clip in clips]
+        groups = {video.group for video in videos if video.id in moved}
+        pairs = [
+            f"{a.id} = {b.id}"
+            for a, b in joining_files(self._settings, videos)
+            if a.group != b.group and {a.group, b.group} & groups
+        ]
+        return f"; copies or shared files join groups: {listed(pairs, 3, quoted=False)}" if pairs else ""
 
     def _joined_groups(self, clips: Sequence[_Clip]) -> list[str]:
         """Return the group of each clip. Its folder counts unless the user has written another."""

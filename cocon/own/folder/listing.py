@@ -9,7 +9,7 @@ import contextlib
 import logging
 import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
@@ -49,7 +49,7 @@ from cocon.own.tables.time_columns import RangeColumns, range_columns
 from cocon.signals.recordings import recording_id, signal_at, signals_below
 from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
 from cocon.text.terminal import printable
-from cocon.text.words import counted, listed
+from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
 
@@ -117,23 +117,23 @@ def _with_whole_recordings(
     settings: FolderDataset, clips: Sequence[Clip], videos: list[Video]
 ) -> list[Video]:
     """Learn from the test clips that were drawn from a labelled recording before its clips were grouped."""
-    learned = {video.group for video in videos if video.label and video.splits.get("1") == TRAIN}
-    seen = [
-        video
-        for clip, video in zip(clips, videos, strict=True)
-        if video.splits == {"1": TEST} and video.group in learned and Known.GIVEN not in clip.known
-    ]
-    for video in seen:
-        video.splits = {"1": TRAIN}
-    if seen:
-        log.warning(
-            "%s: %s trained on, and not tested, since other clips of the same recording are: %s. "
-            "If they are unrelated, say so in a column 'group'",
-            settings.table,
-            counted(len(seen), "clip") + (" is" if len(seen) == 1 else " are"),
-            printable(listed((video.id for video in seen), 3)),
+    learned = {video.group: video.id for video in videos if video.label and video.splits.get("1") == TRAIN}
+    pairs = []
+    for clip, video in zip(clips, videos, strict=True):
+        if video.splits == {"1": TEST} and video.group in learned and Known.GIVEN not in clip.known:
+            video.splits = {"1": TRAIN}
+            pairs.append(f"{video.id} with {learned[video.group]}")
+    if pairs:
+        _warn_once(
+            f"{settings.table}: a test clip is trained on if its copy or its recording is: "
+            f"{listed(pairs, 3, quoted=False)}. If they are unrelated, give each a cell in the column 'group'"
         )
     return videos
+
+
+@cache  # a run lists its videos several times
+def _warn_once(sentence: str) -> None:
+    log.warning("%s", printable(sentence))
 
 
 def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:

@@ -12,6 +12,7 @@ from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.files.videos import video_id
 from cocon.own.folder.levels import Place
+from cocon.own.known.set_aside import groups_that_waited
 from cocon.own.split.contents import Contents
 from cocon.own.split.dealing import TEST_ONE_IN, groups_unlike_the_others
 from cocon.own.split.grouping import Clip, Known, find_groups
@@ -73,7 +74,10 @@ def place_new_clips(
     role_by_group = _roles_of_groups(known)
     undecided = [clip for clip in new if clip.place.role is None and clip.group not in role_by_group]
     new = [_with_role(clip, role_by_group.get(clip.group, TRAIN)) for clip in new]
-    tested = set() if are_split_by_folders else groups_to_test(undecided, new, settled, preferred)
+    tested: set[str] = set()
+    if not are_split_by_folders:
+        videos = [clip.as_clip(settings.videos, is_settled=False).video for clip in (*new, *settled)]
+        tested = groups_that_waited(settings, videos) or groups_to_test(undecided, new, settled, preferred)
     new = [_with_role(clip, TEST) if clip.group in tested else clip for clip in new]
     held_out = _held_out_contents(known)
     return [_with_role(clip, held_out.get(clip.file.content, clip.role)) for clip in new]

@@ -1,7 +1,7 @@
 """Lets known files keep their groups and a dealt split, where their new names would give them another."""
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from cocon.config.schema import FolderDataset
@@ -11,6 +11,7 @@ from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.own.folder.levels import Place
 from cocon.own.folder.new_clips import SplitClip, groups_to_test
+from cocon.own.known.set_aside import role_by_group
 from cocon.own.split.dealing import deal_label_sets
 from cocon.own.split.grouping import Clip, Known
 
@@ -45,7 +46,7 @@ def with_kept_split(settings: FolderDataset, videos: Sequence[Video]) -> list[Vi
 
     tested = {group for group, roles in roles_by_group.items() if TEST in roles}
     clips = [
-        SplitClip(SeenFile(video.id), Place(), video.label, _role(video, tested), video.group)
+        SplitClip(SeenFile(video.id), Place(), video.label, role_by_group(video, tested), video.group)
         for video in videos
     ]
     new = [clip for clip in clips if clip.group not in roles_by_group]
@@ -55,7 +56,7 @@ def with_kept_split(settings: FolderDataset, videos: Sequence[Video]) -> list[Vi
     tested_classes = {video.label for video in videos if video.group in tested} - {""}
     if not tested_classes or not tested_classes <= learned:
         return None
-    return [replace(video, splits={"1": _role(video, tested)}) for video in videos]
+    return [replace(video, splits={"1": role_by_group(video, tested)}) for video in videos]
 
 
 def with_kept_split_of_sets(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
@@ -88,9 +89,3 @@ def _former_sides(settings: FolderDataset, videos: Sequence[Video]) -> dict[str,
         elif use and not use.labels and use.role == UNUSED:  # only its lack of a label kept it from the test
             sides[video.group].add(TEST)
     return sides
-
-
-def _role(video: Video, tested_groups: Collection[str]) -> str:
-    if video.group not in tested_groups:
-        return TRAIN
-    return TEST if video.label else UNUSED

@@ -12,11 +12,11 @@ from cocon.config.schema import Dataset, FolderDataset
 from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.datasets.known.files import KnownFile, KnownFiles, whole_id
 from cocon.datasets.known.ledger import knows_its_files, read_known_files, read_ledger
-from cocon.datasets.manifest import TEST, TRAIN, Video
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.splits import sorted_by_hash
 from cocon.datasets.unlabelled import FEWEST_TESTED, uses_unlabelled
 from cocon.own.split.contents import Contents
-from cocon.own.split.dealing import TEST_ONE_IN
+from cocon.own.split.dealing import TEST_ONE_IN, deal_splits, on_both_sides
 from cocon.own.split.grouping import joined_groups
 from cocon.shards.ranges import range_of
 from cocon.video import Footage
@@ -64,6 +64,37 @@ def _followed(known: KnownFiles, former: Mapping[str, KnownFile]) -> set[str]:
         whole, *_ = range_of(name)
         ids.update(new_name + name.removeprefix(whole) for new_name in moved[whole])
     return ids
+
+
+def groups_that_waited(settings: FolderDataset, videos: Sequence[Video]) -> set[str]:
+    """Return the groups that no encoder has seen, if they have just got labels and can test every class.
+
+    Any other test would repeat the pretraining.
+    """
+    known = read_known_files(settings)
+    if not known.set_aside:
+        return set()
+    recognised = known.at(settings.videos, (video.path for video in videos))
+    set_aside = set(known.set_aside)
+    unseen: dict[str, bool] = {}
+    has_news = False
+    for video in videos:
+        file = recognised.get(video.path)
+        has_waited = bool(file and (file.id in set_aside or file.use.role == TEST))
+        unseen[video.group] = unseen.get(video.group, True) and has_waited
+        has_news |= bool(has_waited and video.label and file and not file.use.labels)
+    groups = {group for group, is_unseen in unseen.items() if is_unseen}
+    labels = [video.label for video in videos]
+    tested = on_both_sides(labels, [role_by_group(video, groups) for video in videos])
+    testable = on_both_sides(labels, deal_splits([video.group for video in videos], labels))
+    return groups if has_news and tested and tested >= testable else set()
+
+
+def role_by_group(video: Video, tested_groups: Collection[str]) -> str:
+    """Return the role of a video, given the groups that are tested. Without a label it cannot be tested."""
+    if video.group not in tested_groups:
+        return TRAIN
+    return TEST if video.label else UNUSED
 
 
 def read_set_aside(results: Path) -> frozenset[str]:

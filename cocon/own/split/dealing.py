@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 
 import numpy as np
 
@@ -25,6 +26,11 @@ def deal_by_scenes(videos: Sequence[Video], colours_ND: np.ndarray) -> list[str]
         videos: the videos with their labels and groups.
         colours_ND: the colour histogram of each; zeros if it shows no scene.
     """
+    if colours_ND.any():  # a file that shows nothing can be neither learned nor tested
+        shows_N = np.asarray(colours_ND.any(axis=1))
+        videos = [
+            video if shows else replace(video, label="") for video, shows in zip(videos, shows_N, strict=True)
+        ]
     groups = [video.group for video in videos]
     labels = [video.label for video in videos]
     by_scenes = _roles(groups, labels, groups_unlike_the_others(videos, colours_ND))

@@ -156,7 +156,7 @@ def _relatives(videos: Sequence[Video], contents: Contents) -> Iterator[tuple[in
 
 
 def _recordings(clips: Sequence[Clip], are_recordings: bool) -> Iterator[list[int]]:
-    """Yield the positions of the clips that are named after one recording, except regions and joined files."""
+    """Yield the positions of the clips that are named after one recording. A layout names none."""
     if all(Known.GIVEN in clip.known for clip in clips):
         return
     positions = defaultdict(list)

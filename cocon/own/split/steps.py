@@ -8,6 +8,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.known.ledger import knows_its_files
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.own.known.kept import with_former_groups, with_kept_split, with_kept_split_of_sets
+from cocon.own.known.set_aside import groups_that_waited, role_by_group
 from cocon.own.split.contents import Contents
 from cocon.own.split.dealing import deal_by_scenes, deal_splits, on_both_sides
 from cocon.own.split.folds import with_folds
@@ -69,6 +70,8 @@ def deal_as_configured(
         deal = partial(with_kept_split_of_sets, settings, grouped=_are_named(clips) or not has_ranges)
         return _unless_divided(clips, videos, deal)
     if knows_its_files(settings) and not has_ranges:
+        if waiting := groups_that_waited(settings, videos):
+            return _with_roles(videos, [role_by_group(video, waiting) for video in videos])
         return with_kept_split(settings, videos) or deal_anew(clips, videos, contents)
     return deal_by_names(clips, videos, contents)
 

@@ -26,7 +26,7 @@ from cocon.own.known.refusals import naming_moved_files
 from cocon.own.partners.cameras import second_chunks
 from cocon.own.partners.observed import observed_files, with_own_files
 from cocon.own.split.contents import Contents
-from cocon.own.split.grouping import Clip, Known
+from cocon.own.split.grouping import Clip, Known, joining_files
 from cocon.own.split.steps import deal_as_configured, split_clips
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
@@ -213,6 +213,10 @@ def _list_recordings(settings: FolderDataset) -> Untrimmed:
         summary += (
             f"; {counted(table.without_split, 'row')} with an empty split: taken as 'train', not 'none'"
         )
+    if pairs := [f"{a.id} = {b.id}" for a, b in joining_files(settings, videos)]:
+        summary += f"; one group, for being copies or sharing a file: {in_words(pairs, 3, quoted=False)}"
+    if set_aside.relatives:
+        summary += f"; not used, since their copies are tested: {in_words(sorted(set_aside.relatives), 3)}"
     if kept_out:
         names = in_words(sorted({name for name, _ in kept_out}), 3)
         summary += f"; not trained on, for copying or sharing a file with a test recording: {names}"

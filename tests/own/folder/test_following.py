@@ -15,8 +15,7 @@ from cocon.errors import DatasetError
 from cocon.own.folder.folder_table import table_from_folder
 from cocon.own.folder.followed_table import TableUpdate, restore_rows, start_following
 from cocon.own.partners.observed import with_own_files
-from tests.datasets.cases import put
-from tests.inference.project import write_video
+from tests.datasets.cases import film, put
 
 VIDEOS = Path("videos")
 TABLE = Path("videos.csv")
@@ -125,10 +124,10 @@ def test_a_new_clip_has_the_split_of_its_person_and_a_copy_that_of_its_original(
 
 def test_a_test_clip_that_is_coded_again_joins_its_original() -> None:
     for number in range(16):
-        write_video(VIDEOS / "ab"[number % 2] / f"x{number}y.mp4", [0, 2] * 6, number)
+        film(VIDEOS / "ab"[number % 2] / f"x{number}y.mp4", str(number))
     before = first_run([])
     name = next(name for name, (_, split, _) in before.items() if split == "test")
-    write_video(VIDEOS / name[0] / "again.webm", [0, 2] * 6, int(name[3:-1]))
+    film(VIDEOS / name[0] / "again.avi", name[3:-1], "MJPG")
     assert run()[f"{name[0]}/again"] == before[name]
 
 

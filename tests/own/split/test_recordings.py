@@ -102,7 +102,10 @@ def test_nothing_vanishes_from_a_folder(tmp_path: Path) -> None:
     assert "1 file is left out" in table_from_folder(tmp_path).describe(Path("t.csv"))
 
 
-def test_copies_stay_on_one_side(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_copies_stay_on_one_side(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COCON_CACHE", str(tmp_path / ".cache"))
     caplog.set_level("INFO", "cocon")
     for seed in range(8):
         video(first := tmp_path / "ab"[seed % 2] / f"{seed}.mp4", seed, 10)

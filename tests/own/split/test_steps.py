@@ -181,6 +181,31 @@ def classes_in_test(settings: FolderDataset) -> set[str]:
     return {video.label for video in list_videos(settings) if video.splits["1"] == "test"}
 
 
+@pytest.mark.parametrize("entrance", ["class folders", "table"])
+def test_the_clips_that_have_waited_are_the_test_once_all_have_labels(entrance: str) -> None:
+    planted = Planted(has_class_folders=False, has_sensors=False)
+    for number in range(24):
+        film(Path(f"videos/{number}.mp4"), str(number))
+    settings = dataset(**ENTRANCES["no labels"])
+    planted.enter("no labels", settings)
+    waiting = sorted(run(settings).set_aside)
+    for number, name in enumerate([*waiting, *sorted(set(map(str, range(24))) - set(waiting))]):
+        planted.labels[name] = CLASSES[number % 2]
+        if entrance == "class folders":
+            os.renames(f"videos/{name}.mp4", f"videos/{CLASSES[number % 2]}/{name}.mp4")
+    settings = dataset(**ENTRANCES[entrance])
+    planted.enter(entrance, settings)
+    videos = run(settings).videos
+    assert sorted(video.path.stem for video in videos if video.splits["1"] == "test") == waiting
+    assert list_videos(settings) == videos
+
+
+def test_an_empty_file_is_not_all_that_a_class_is_learned_from() -> None:
+    put(Path("videos/fall/empty.mp4"))
+    settings = in_class_folders(["fall/real", *(f"{label}/{n}" for label in CLASSES for n in range(4))])
+    assert classes_in_test(settings) == set(CLASSES)
+
+
 def test_a_camera_for_each_class_keeps_the_test() -> None:
     rooms = {f"{label}/{number}": room for room, label in enumerate(CLASSES, 1) for number in range(8)}
     assert classes_in_test(in_class_folders(rooms, rooms)) == set(CLASSES)

@@ -16,6 +16,7 @@ from cocon.timelines.recordings import recording
 from cocon.timelines.recordings.events import Event
 from cocon.timelines.recordings.listing import Untrimmed, list_untrimmed
 from cocon.video import Span
+from tests.datasets import cases
 
 LEDGER = Path("results/known_files.json")
 
@@ -151,8 +152,8 @@ def test_a_new_recording_that_is_set_aside_is_not_announced_for_the_training() -
 
 
 def test_a_single_recording_is_tested_on_a_quarter_and_its_copy_is_not_learned() -> None:
-    film("a")
-    Path("rec/copy.mp4").write_text("a")
+    cases.film(Path("rec/a.mp4"), "a", frames=1000)
+    cases.film(Path("rec/copy.avi"), "a", "MJPG", frames=1000).rename("rec/copy.mp4")
     found = run(marks(["a", "copy"]))
     assert (held_out(found)[0][:2], held_out(found)[-1].end) == (("a", 75), 100)
     assert max(end for *_, end in pretrained(found)) <= 72

@@ -15,6 +15,7 @@ from cocon.timelines.recordings import recording
 from cocon.timelines.recordings.listing import Untrimmed, list_untrimmed
 from cocon.timelines.recordings.unmarked import annotated_parts
 from cocon.video import Span
+from tests.datasets.cases import film
 
 SECONDS = {"a": 100.0, "b": 20.0, "c": 20.0, "long": 3600.0}
 
@@ -61,7 +62,7 @@ def groups_in(found: Untrimmed) -> dict[str, str]:
 
 def test_copies_of_a_recording_are_one_group() -> None:
     for name, content in zip("abc", ["one", "two", "one"], strict=True):
-        Path(f"rec/{name}.mp4").write_text(content)
+        film(Path(f"rec/{name}.mp4"), content, frames=100)
     found = listed("a.mp4,2,4,x", "b.mp4,2,4,x", "c.mp4,6,8,y", "b.mp4,6,8,y")
     assert groups_in(found) == {"a": "a", "b": "b", "c": "a"}
 

@@ -7,6 +7,7 @@ import pytest
 
 from cocon.workflow.project import Project
 from cocon.workflow.stages import ablations
+from tests.datasets.cases import film
 from tests.workflow.conftest import FEW_VIDEOS, MINE, config_with, write_table
 
 
@@ -18,7 +19,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_the_encoders_of_another_data_set_are_known_by_the_content_of_their_clips() -> None:
     write_table(Path("theirs"), ["other,,train"])
-    shutil.copy("videos/d.mp4", "theirs/videos/other.mp4")
+    shutil.copy(film(Path("videos/d.mp4"), "d"), "theirs/videos/other.mp4")
     theirs = MINE | {"videos": "theirs/videos", "table": "theirs/table.csv"}
     lists = Project(config_with(datasets={"mine": MINE | {"pretrain_on": "theirs"}, "theirs": theirs})).lists
     assert lists.seen_clips("mine", pretrained=True) == {"1": {"d"}}
@@ -26,7 +27,7 @@ def test_the_encoders_of_another_data_set_are_known_by_the_content_of_their_clip
 
 
 def test_all_jobs_of_an_ablation_leave_out_the_same_clips() -> None:
-    shutil.copy("videos/a.mp4", "videos/c.mp4")
+    shutil.copy(film(Path("videos/a.mp4"), "a"), "videos/c.mp4")
     few = {"dataset": "mine", "pretrainings": ["random", "cpc"]}
     project = Project(config_with(FEW_VIDEOS, ablations={"few": few}))
     jobs = [

@@ -165,7 +165,6 @@ def test_the_results_so_far_count_nothing_that_was_seen(capsys: pytest.CaptureFi
     journal(jobs, gates={"mine": {"leave_out": {"1": "1"}, "manifest": "manifest.csv"}})
     said = printed(capsys)
     assert "INCOMPLETE results of mine: 2 of 3 figures. These are of split 1 and seed 0." in said
-    assert "copies of training clips" in said
     assert [row["top1"] for row in status()["results"][0]["rows"]] == pytest.approx([1 / 3, 1 / 2])
     assert Path("1.json").read_bytes() == stored
     journal(jobs, gates={"mine": {"seen": {"2": [4, 4]}}})
