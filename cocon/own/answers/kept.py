@@ -164,7 +164,10 @@ def _edits(table: AnswerTable, former: Sequence[Answer], *, has_deletions: bool)
     # The clock of the browser may be ahead.
     edited = round(max([table.modified, *(answer.time + 0.001 for answer in table.saved)]), 3)
     changed = differences(former, table.present)
-    blanks = [Answer(item, edited, tuple(Mark(*each, "") for each in own)) for item, own in changed.items()]
+    blanks = [
+        Answer(item, edited, tuple(Mark(start, end, "") for start, end in ranges))
+        for item, ranges in changed.items()
+    ]
     if not has_deletions:
         changed = ranges_of(within(blanks, ranges_of(table.present)))
     marks: dict[str, list[Mark]] = {item: [] for item in changed}

@@ -46,7 +46,7 @@ def as_answers(marks: Iterable[tuple[str, float, Mark]], table: str = "") -> lis
     grouped = defaultdict(set)
     for item, time, mark in marks:
         grouped[item, time].add(mark)
-    return [Answer(item, time, tuple(sorted(own)), table) for (item, time), own in grouped.items()]
+    return [Answer(item, time, tuple(sorted(said)), table) for (item, time), said in grouped.items()]
 
 
 def last_of(answers: Iterable[Answer]) -> list[Answer]:
@@ -93,7 +93,7 @@ def ranges_of(answers: Iterable[Answer]) -> Ranges:
     for answer in answers:
         for start, end, *_ in answer.marks:
             ranges[answer.item].append((start, end if start < end else round(start + _POINT, 3)))
-    return {item: _merged(own) for item, own in ranges.items()}
+    return {item: _merged(times) for item, times in ranges.items()}
 
 
 def within(answers: Iterable[Answer], ranges: Ranges) -> list[Answer]:

@@ -150,8 +150,8 @@ class ProjectAnswers(ABC):
     def _gather(self, others: Sequence[tuple[Path, list[Row]]]) -> tuple[KeptAnswers, list[Answer]]:
         """Return the kept answers with those of all tables, and the last ones."""
         present, is_of_table = self.present()
-        own = self._own_table(present) if is_of_table else None
-        kept = self._kept(has_former=not (own and own.made))
+        given = self._own_table(present) if is_of_table else None
+        kept = self._kept(has_former=not (given and given.made))
         known = len(kept.seen)
         # These count only while their tables are there.
         passing: list[Answer] = []
@@ -166,12 +166,12 @@ class ProjectAnswers(ABC):
                 kept.add(kept.new_edits(table, present), table.save)
             else:  # it may turn out to be of another project
                 passing += [*table.saved, *kept.new_edits(table, present)]
-        if own and self.table and self.table.is_file():
-            kept.take_given(own)
-            if own.save == BY_HAND:  # it may be one of several sets of labels
-                passing += _dated(present, kept.given[own.name].since, own.name)
-        elif own:
-            passing += self._of_folder(own, kept)
+        if given and self.table and self.table.is_file():
+            kept.take_given(given)
+            if given.save == BY_HAND:  # it may be one of several sets of labels
+                passing += _dated(present, kept.given[given.name].since, given.name)
+        elif given:
+            passing += self._of_folder(given, kept)
         else:
             passing += kept.new_edits(AnswerTable(str(self.results), self.last_run(), present), passing)
         last = [answer for answer in last_of([*kept.answers, *passing]) if self.has(answer.item)]
@@ -181,8 +181,8 @@ class ProjectAnswers(ABC):
     def _tell_conflicts(self, news: Sequence[Answer], last: Sequence[Answer]) -> None:
         """Name the new answers that give way to different ones in another table."""
         for table in sorted({answer.table for answer in news}):
-            own = last_of(answer for answer in news if answer.table == table)
-            later = within(last, differences(own, within(last, ranges_of(own))))
+            of_table = last_of(answer for answer in news if answer.table == table)
+            later = within(last, differences(of_table, within(last, ranges_of(of_table))))
             for other in sorted({answer.table for answer in later} - {table}):
                 about = self.in_words([answer for answer in later if answer.table == other])
                 log.info(
@@ -269,9 +269,9 @@ class ProjectAnswers(ABC):
 
     def _named(self, answers: Sequence[Answer]) -> str:
         """Return what some answers are about, and where they are from."""
-        own = _name_of(self.table) if self.table else ""
+        given = _name_of(self.table) if self.table else ""
         tables = {answer.table for answer in answers}
-        places = {name if name != own and os.path.isfile(name) else "an earlier table" for name in tables}
+        places = {name if name != given and os.path.isfile(name) else "an earlier table" for name in tables}
         return f"the answers about {self.in_words(answers)} in {listed(sorted(places), quoted=False)}"
 
     def _how_to_discard(self) -> str:

@@ -92,7 +92,8 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     is_split = split_columns["1"] in columns and not settings.folds
     if is_split and not _awaits_groups(settings, columns, videos):
         return videos
-    clips = _as_clips(settings, videos, {where for where, row in rows if row.get("group")})
+    with_group = {where for where, row in rows if "group" in columns and row.get("group")}
+    clips = _as_clips(settings, videos, with_group)
     if not is_split:
         return split_clips(settings, clips, partial(deal_as_configured, settings))
     grouped = grouped_videos(settings, clips, Contents(settings, videos))

@@ -54,7 +54,7 @@ class Contents:
 
     @cached_property
     def families(self) -> list[int]:
-        """For each video, the position of the first one that it is, copies or shares a file with.
+        """The position, for each video, of the first one that it is, copies or shares a file with.
 
         The relation is transitive. All ranges of a file are one family, but its regions are not.
         """
@@ -64,7 +64,7 @@ class Contents:
 
     @cached_property
     def originals(self) -> list[int]:
-        """For each video, the position of the first one whose own footage it is or copies."""
+        """The position, for each video, of the first one whose own footage it is or copies."""
         return connected([file, *self._keys[file]] for file in self._files)
 
     def scene_pairs(self) -> list[tuple[int, int]]:
@@ -162,7 +162,7 @@ class Contents:
 
     @cached_property
     def _keys(self) -> dict[str, list[tuple[str]]]:
-        """For each file, the key that it shares with its copies. One that shows nothing has none."""
+        """The key that each file shares with its copies. One that shows nothing has none."""
         uses = Counter(part for parts in self._parts.values() for part in parts)
         contents = Counter[str]()
         for file, content in self._content_of.items():

@@ -20,7 +20,7 @@ from cocon.own.split.contents import Contents
 from cocon.own.split.links import connected
 from cocon.own.split.names import clips_of_recordings
 from cocon.timelines.recordings.listing import Untrimmed
-from tests.datasets.cases import film, put
+from tests.datasets.cases import film, put, refusal
 from tests.own.split.runs import dataset, run
 
 CLASSES = ("run", "sit", "walk")
@@ -204,6 +204,13 @@ def test_an_empty_file_is_not_all_that_a_class_is_learned_from() -> None:
     put(Path("videos/fall/empty.mp4"))
     settings = in_class_folders(["fall/real", *(f"{label}/{n}" for label in CLASSES for n in range(4))])
     assert classes_in_test(settings) == set(CLASSES)
+
+
+def test_a_folder_without_groups_cannot_leave_one_out() -> None:
+    for number in range(4):
+        film(Path(f"videos/{CLASSES[number % 2]}/{number}.mp4"), str(number))
+    with refusal("has no column 'group'"):
+        list_videos(dataset(folds="leave_one_group_out"))
 
 
 def test_a_camera_for_each_class_keeps_the_test() -> None:
