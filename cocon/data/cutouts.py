@@ -5,7 +5,7 @@ Needs no torch.
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Self
+from typing import Self, TypeAlias
 
 import numpy as np
 
@@ -73,7 +73,7 @@ class Keypoints:
 
 
 #: Decoded ``uint8`` pictures (F, H, W, C), or keypoints in their place.
-Frames = np.ndarray | Keypoints
+Frames: TypeAlias = np.ndarray | Keypoints
 
 
 @dataclass(frozen=True)

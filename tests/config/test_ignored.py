@@ -160,7 +160,8 @@ def test_named_keys_change_nothing_and_others_change_something() -> None:
     wrong, named = [], set()
     for path, value in RECIPE_KEYS.items():
         moved = path.rpartition(".")[2] in {*RUNNING, "max_failed_fraction"}  # they say how something runs
-        if moved or path in ("evaluation.protocols", "evaluation.own"):
+        # The paper's recipes hold the only other value of `padding` ready for every backend.
+        if moved or path.endswith("mmpose.padding") or path in ("evaluation.protocols", "evaluation.own"):
             continue
         keys = {f"recipes.r.{path}": value}
         lines, same = ignored(keys), documents(keys) == before

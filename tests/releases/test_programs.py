@@ -20,7 +20,7 @@ from cocon.config.load import load_config, load_settings
 from cocon.registry.rules import RULES
 from tests.config.test_manual import keys_of
 from tests.plugins.conftest import temporary_plugins
-from tests.releases.archives import RELEASES, unpacked
+from tests.releases.archives import unpacked
 from tests.releases.freeze import known_options
 from tests.test_documented_commands import BLOCK, RELEASED
 from tests.test_documents import bind_calls, python_blocks
@@ -65,8 +65,8 @@ def test_plugins_are_loaded_with_their_settings(tmp_path: Path, monkeypatch: pyt
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A finished project of the last release, under the names that the pages use."""
-    folder = unpacked(RELEASES[-1], tmp_path_factory.mktemp("project"))
+    """A finished project with clips and recordings, under the names that the pages use."""
+    folder = unpacked("0.19.0", tmp_path_factory.mktemp("project"))
     (folder / "run/results").mkdir(parents=True)
     links = {"results/videos": "clips", "results/demo": "clips", "run/results/videos": "rec"}
     for link, dataset in (links | {"shipped": "clips/model"}).items():
@@ -79,7 +79,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("page", ["README.md", "api.md", "plugins.md", "serve.md", "several_labels.md"])
+@pytest.mark.parametrize("page", ["README.md", "api.md", "deploy.md", "plugins.md"])
 def test_programs_run(page: str, project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The calls that would train, or download a model of texts, are only bound to their signatures."""
     monkeypatch.chdir(project)

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import math
 import os
 import shutil
 import subprocess
@@ -16,7 +17,9 @@ import yaml
 from cocon.config.defaults import history_of
 from cocon.corrections.table import all_corrections
 from cocon.shards import Shard
+from cocon.video import duration
 from tests import warm
+from tests.datasets.cases import film
 from tests.inference.project import write_video
 from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
 from tests.workflow.conftest import Workflow, jobs_in
@@ -343,7 +346,7 @@ def test_a_new_video_is_extracted_like_its_neighbours(
 def test_a_new_test_video_trains_nothing(project: Callable[[str], Project], release: str) -> None:
     grown = project(release)
     added = grown.folder / grown.videos / f"{grown.add_video('test')}.mp4"
-    added.write_bytes(nearly(added))
+    film(added, "new", frames=math.ceil(10 * duration(added)))
     planned = grown.plan(f"eval_{grown.name}")
     assert "extract" in planned
     assert not [rule for rule in planned if rule.startswith("pretrain")]

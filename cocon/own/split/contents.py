@@ -24,6 +24,7 @@ from cocon.own.split.looks import Look
 from cocon.own.split.memory import memory_of
 from cocon.shards.format import FileState
 from cocon.signals.clock import SignalFile
+from cocon.signals.outline import samples_of
 from cocon.signals.recordings import signal_at
 from cocon.video import Footage
 from cocon.video.reading import current_reading
@@ -231,6 +232,6 @@ def _noted(file: str, original: str) -> str:
 def _is_constant(file: SignalFile) -> bool:
     """Return whether no value of a tracker or a sensor ever changes, as when it was not switched on."""
     with suppress(DatasetError):
-        values_NPD = np.nan_to_num(file.all_samples().values_NPD)
+        values_NPD = np.nan_to_num(samples_of(file.path, file.options, keep=False).values_NPD)
         return bool((values_NPD == values_NPD[:1]).all())
-    return True
+    return False

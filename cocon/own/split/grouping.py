@@ -17,6 +17,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import measured
 from cocon.own.split.contents import Contents
+from cocon.own.split.dealing import TEST_ONE_IN
 from cocon.own.split.links import Sets, connected
 from cocon.own.split.names import clips_of_recordings
 from cocon.text.words import natural_key
@@ -176,7 +177,10 @@ def _scenes(clips: Sequence[Clip], groups: _Groups, contents: Contents) -> list[
     for a, b in contents.scene_pairs():
         if 2 * (scenes.size(a) + scenes.size(b)) <= len(clips):
             scenes.join_unless(a, b, both=Known.GIVEN | Known.SETTLED)
-    dissolved = _scenes_of_whole_classes([clip.video.label for clip in clips], groups.first, scenes.first)
+    labels = [clip.video.label for clip in clips]
+    dissolved = _scenes_of_whole_classes(labels, groups.first, scenes.first)
+    if not any(labels) and len(scenes.members) < TEST_ONE_IN:  # none could be set aside; they may be classes
+        dissolved = set(scenes.members)
     firsts = [old if new in dissolved else new for old, new in zip(groups.first, scenes.first, strict=True)]
     noted = [_noted_scene(clip.video, clips[first].video) for clip, first in zip(clips, firsts, strict=True)]
     return list(enumerate(connected([scene] for scene in noted)))

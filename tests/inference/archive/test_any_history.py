@@ -150,9 +150,9 @@ class Archive:
         self.random.choice([*of_files, self.damage_kept_file, self.change_option, self.change_option])()
 
     @property
-    def status(self) -> int:
-        """That of a whole run. No video has an embedding if a channel of the sensor is left out."""
-        return 2 if self.parts["task"].startswith("embed") and "=ignore" in self.parts["sensor"] else 0
+    def statuses(self) -> set[int]:
+        """Those of a whole run. Without a channel of the sensor, the other views may weigh too little."""
+        return {0, 2} if self.parts["task"].startswith("embed") and "=ignore" in self.parts["sensor"] else {0}
 
     def run(self, output: str) -> int:
         words = " ".join(self.parts.values()).split()
@@ -175,8 +175,10 @@ class Archive:
 
     def check(self) -> None:
         shutil.rmtree("first", ignore_errors=True)
-        assert self.run("out.csv") == self.run("first/out.csv") == self.status, self.parts
-        if not self.status:
+        status = self.run("first/out.csv")
+        assert self.run("out.csv") == status, self.parts
+        assert status in self.statuses, self.parts
+        if not status:
             assert Path("out.csv").read_bytes() == Path("first/out.csv").read_bytes(), self.parts
 
 
@@ -204,7 +206,7 @@ def test_random_changes_and_stops(seed: int, paired_model: Path, monkeypatch: py
     archive.parts = {part: archive.random.choice(choices) for part, choices in CHOICES.items()}
     for _ in range(6):
         archive.change()
-        assert archive.run_and_stop(writes=archive.random.randint(1, 4)) in (archive.status, 130)
+        assert archive.run_and_stop(writes=archive.random.randint(1, 4)) in {*archive.statuses, 130}
         archive.change()
         archive.check()
 

@@ -149,7 +149,7 @@ def test_no_entrance_tests_what_was_seen_or_loses_its_test(entrance: str, seed: 
             if entrance == "no labels" or isinstance(listing, Untrimmed):
                 tested = set(listing.set_aside)
             trained = listing.pretrained_on(split) - listing.set_aside
-            assert len(tested) >= len(planted.labels) // 8
+            assert len(tested) >= len(planted.groups) // 8 > 0
             assert not any(group & tested and group & trained for group in planted.groups)
             idle = planted.labels.keys() - tested - trained - planted.failed
             assert all(group & tested for group in planted.groups if group & idle), "no clip is lost"
@@ -211,6 +211,25 @@ def test_a_folder_without_groups_cannot_leave_one_out() -> None:
         film(Path(f"videos/{CLASSES[number % 2]}/{number}.mp4"), str(number))
     with refusal("has no column 'group'"):
         list_videos(dataset(folds="leave_one_group_out"))
+
+
+def test_few_scenes_without_labels_leave_clips_to_set_aside() -> None:
+    for number in range(12):
+        film(Path(f"videos/{number}.mp4"), str(number), room=1 + number % 3)
+    assert len(run(in_folder_without_labels()).set_aside) == 3
+
+
+def in_folder_without_labels() -> FolderDataset:
+    settings = dataset(**ENTRANCES["no labels"])
+    Planted(has_class_folders=False, has_sensors=False).enter("no labels", settings)
+    return settings
+
+
+def test_equal_files_of_a_sensor_without_times_are_a_family() -> None:
+    videos = [Video(name, film(Path(f"videos/{name}.mp4"), name), "", "", {}) for name in "abcd"]
+    for name, rows in zip("abcd", ["1\n2\n", "1\n2\n", "0\n0\n", "0\n0\n"], strict=True):
+        put(Path(f"imu/{name}.csv"), f"acc_x\n{rows}")
+    assert Contents(dataset(observed={"imu": {"files": "imu"}}), videos).families == [0, 0, 2, 3]
 
 
 def test_a_camera_for_each_class_keeps_the_test() -> None:
