@@ -176,7 +176,8 @@ def test_every_page_has_each_saved_mark_once(unlabelled: Path) -> None:
 
 
 @pytest.mark.usefixtures("project")
-def test_overwritten_marks_count_until_they_are_discarded(capsys: pytest.CaptureFixture[str]) -> None:
+def test_overwritten_marks_count_until_they_are_discarded(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO", "cocon")
     page = next_page()
     anns = save(page, {0}, "labels.csv")
     start_run("labels.csv")
@@ -185,7 +186,7 @@ def test_overwritten_marks_count_until_they_are_discarded(capsys: pytest.Capture
     start_run(dry_run=True)
     assert not JOINED.exists()
     assert start_run() == sorted(anns + bobs)
-    assert "labels.csv lacks the answers about 4.0 s" in capsys.readouterr().out
+    assert "labels.csv lacks the answers about 4.0 s" in caplog.text
     written = JOINED.stat().st_mtime_ns
     assert start_run() == start_run("labels.csv") == sorted(anns + bobs)
     assert (JOINED.stat().st_mtime_ns, Path("labels.csv").read_bytes()) == (written, saved)
