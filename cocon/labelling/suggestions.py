@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.datasets.copies import FRAMES, find_copies, signature
+from cocon.datasets.copies import FRAMES, find_copies, is_blank, signature
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.datasets.splits import sorted_by_hash
 from cocon.datasets.unlabelled import FEWEST_TESTED
@@ -171,14 +171,14 @@ def choose(
         set_aside: ids that the encoders have not seen, so that they can be tested.
     """
     split = splits_of(videos)[0]
-    are_copies = _copies(pool, pictures)
+    is_useless = _useless(pool, pictures)
     taken_N = ~pool.candidates_N
     tested = list[int]()
     kept_groups: set[str] = set()
 
     def take(row: int) -> bool:
-        """Take a row unless it is taken, or a copy of one that is; return whether it was taken now."""
-        if taken_N[row] or are_copies(row, np.flatnonzero(taken_N)):
+        """Take a row unless it is blank, taken, or a copy of one that is; return whether it was taken now."""
+        if taken_N[row] or is_useless(row, np.flatnonzero(taken_N)):
             return False
         taken_N[row] = True
         return True
@@ -241,15 +241,15 @@ def _test_candidates(videos: Sequence[Video], pool: Pool, split: str, waiting: s
     return (rows[video] for video in sorted_by_hash(rows, "test"))
 
 
-def _copies(pool: Pool, pictures: ShardSet | None) -> Callable[[int, np.ndarray], bool]:
-    """Return a function that says whether a row of the pool is a copy of one of some other rows."""
+def _useless(pool: Pool, pictures: ShardSet | None) -> Callable[[int, np.ndarray], bool]:
+    """Return a function that says whether a row of the pool copies one of some others, or is blank."""
 
     @cache
     def signature_of(video: str) -> np.ndarray:
         assert pictures is not None
         return signature(pictures.read(video, range(min(FRAMES, len(pictures.times(video)) - 1))))
 
-    def is_copy(row: int, others_K: np.ndarray) -> bool:
+    def is_useless(row: int, others_K: np.ndarray) -> bool:
         cosines_K = (pool.vectors_ND @ pool.vectors_ND[row])[others_K]
         if cosines_K.max(initial=0) > _SAME:
             return True
@@ -258,11 +258,11 @@ def _copies(pool: Pool, pictures: ShardSet | None) -> Callable[[int, np.ndarray]
         nearest = others_K[np.argsort(-cosines_K)[:_NEAREST]].tolist()
         video = pool.videos[row].id
         others = [pool.videos[other].id for other in nearest]
-        return any(
+        return is_blank(signature_of(video)) or any(
             find_copies({video: signature_of(video)}, {other: signature_of(other) for other in others})
         )
 
-    return is_copy
+    return is_useless
 
 
 def _check(results: Path, count: int, output: Path | None) -> None:

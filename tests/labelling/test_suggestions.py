@@ -4,6 +4,7 @@ import csv
 from dataclasses import replace
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 from cocon.cli import main
@@ -14,8 +15,10 @@ from cocon.datasets.unlabelled import FEWEST_TESTED
 from cocon.errors import CoConError
 from cocon.labelling.suggestions import Suggestion, suggest
 from cocon.own.tables.label_table import LabelTable
+from cocon.shards.codecs import encode
 from tests.datasets.cases import rows_in
 from tests.labelling.conftest import COPY, TRUTH, Results, listed
+from tests.shards.written import write_shard
 
 
 def ids(found: list[Suggestion], split: str = "") -> list[str]:
@@ -39,6 +42,15 @@ def test_no_labelled_video_no_test_video_and_no_copy_is_suggested(results: Resul
     results.label(["0_0", "2_0"])
     found = suggest(results.folder, 100)
     assert set(ids(found)) == set(ids(found, "train")) == set(TRUTH) - {*tested, "0_0", "2_0", COPY}
+
+
+def test_a_black_video_is_not_suggested(results: Results) -> None:
+    noise = np.random.default_rng(0).integers(0, 256, (len(TRUTH), 4, 24, 32, 3), np.uint8)
+    frames = dict(zip(TRUTH, noise, strict=True))
+    frames["2_0"][:] = 0
+    coded = {name: [encode(frame, 90) for frame in clip] for name, clip in frames.items()}
+    write_shard(results.folder / "shards/rgb/00000.h5", "rgb", "jpeg", coded, (24, 32), fps=10)
+    assert set(TRUTH) - set(ids(suggest(results.folder, 100))) == {"2_0"}
 
 
 def test_a_class_that_has_no_label_yet_is_found(results: Results) -> None:

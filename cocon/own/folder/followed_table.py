@@ -45,7 +45,7 @@ def start_following(settings: FolderDataset, seen: Mapping[str, SeenFile] | None
             file = seen.get(str(video)) or look_at(settings.videos, [video])[0]
             split = role_in(cells) if place.role is None else place.role
             clips.append(KnownClip(file, place, split, cells.get("group", ""), role_in(cells) == TEST))
-    write_known_clips(settings.table, KnownClips(levels, tuple(clips)))
+    write_known_clips(settings.table, KnownClips(levels, tuple(clips), has_scenes=True))
 
 
 def restore_rows(settings: FolderDataset) -> None:

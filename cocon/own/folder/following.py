@@ -186,7 +186,8 @@ def follow_folders(
         for file, place in zip(files, places, strict=True)
     ]
     has_first_classes = levels.has_classes and not known.levels.has_classes
-    merge.update(clips, recognised, gone, has_first_classes=has_first_classes)
+    lacks_scenes = not (known.has_scenes or levels.has_classes)
+    merge.update(clips, recognised, gone, has_first_classes=has_first_classes, lacks_scenes=lacks_scenes)
 
     merged = [row for clip in clips for row in clip.rows]
     merged += [row for unknown in rows_by_path.values() for row in unknown]  # the listing reports these
@@ -199,7 +200,7 @@ def follow_folders(
         if (clip.known.is_tested or clip.known.is_left_out) and not clip.rows
     ]
     remembered = (*map(_remembered, clips), *gone)
-    return FollowedTable(merged, untrained, KnownClips(levels, remembered), merge.notices)
+    return FollowedTable(merged, untrained, KnownClips(levels, remembered, has_scenes=True), merge.notices)
 
 
 def _decoded(rows: Sequence[Row], paths: Sequence[str]) -> Sequence[Row]:
@@ -349,6 +350,7 @@ class _Merge:
         gone: Sequence[KnownClip],
         *,
         has_first_classes: bool,
+        lacks_scenes: bool,
     ) -> None:
         """Bring the rows of the known clips up to date, and give the new clips theirs.
 
@@ -358,11 +360,14 @@ class _Merge:
             gone: the clips that have no file.
             has_first_classes: whether the folders had no classes before. The clips that get their first
                 label from them are then split like new ones.
+            lacks_scenes: whether the table has no classes, and its clips have never been grouped by scenes.
         """
         known = [clip for clip in clips if clip.file.video in recognised]
         new = [clip for clip in clips if clip.file.video not in recognised and not clip.rows]
         if has_first_classes:
             new += [clip for clip in known if clip.place.label and _is_untouched(clip)]
+        if lacks_scenes:
+            new += [clip for clip in known if clip.roles == {TRAIN} and _is_untouched(clip)]
         classes = {clip.place.label for clip in clips}
         _undo_merged_classes(known, classes)
         if self._of_label_sets:

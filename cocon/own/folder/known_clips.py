@@ -79,11 +79,13 @@ class KnownClips:
     Attributes:
         levels: how the folders were read.
         clips: all clips that the folder has ever had.
+        has_scenes: whether clips without labels have been grouped by their scenes.
         version: the version of the format.
     """
 
     levels: FolderLevels
     clips: tuple[KnownClip, ...]
+    has_scenes: bool = False
     version: Literal[1] = 1
 
     def among(self, files: Sequence[SeenFile]) -> tuple[dict[str, KnownClip], list[KnownClip]]:

@@ -13,6 +13,7 @@ from cocon.datasets.copies import (
     COPY_SIMILARITY,
     FPS,
     has_motion,
+    is_blank,
     signature,
     similarity,
     sketch,
@@ -26,8 +27,6 @@ from cocon.video import Span, VideoError, duration
 _WINDOW = BEGINNING / FPS
 #: The number of frames in a video's colour histogram.
 _COLOUR_FRAMES = 6
-#: A video whose grey levels lie within this range shows nothing, as that of a covered lens.
-_BLANK = 2
 
 Windows = Callable[[str, float], np.ndarray]
 """Returns the :func:`window` of a file that begins at some second."""
@@ -65,7 +64,7 @@ def look_of(file: str) -> tuple[Look | None, np.ndarray]:
         later = [frame for start in starts for frame in small_frames(Path(file), Span(start, math.inf), 1)]
         coloured = [frames[-1], *later]
         middle_THW = window(file, _starts(seconds)[2])
-    if not coloured or np.ptp(np.concatenate([beginning_THW, signature(coloured)])) <= _BLANK:
+    if is_blank(np.concatenate([beginning_THW, signature(coloured)])):
         return None, beginning_THW
     sketches = [sketch(beginning_THW), sketch(middle_THW if len(middle_THW) else beginning_THW)]
     colours_D = colour_histogram(coloured).astype(np.float16)

@@ -1,6 +1,6 @@
 """The table of a project's videos as ``cocon run --table`` reads it, with the suggested rows to label."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import Self
@@ -37,8 +37,9 @@ class LabelTable:
         splits = {name: f"split_{name}" for name in splits_of(every)}
         if len(splits) == 1:
             splits = dict.fromkeys(splits, "split")
-        rows = {f"{video.id}\n{video.label}": _row(video, splits) for video in videos}
-        new = {f"{video.id}\n{video.label}": _row(video, splits) for video in suggested}
+        groups = {video.group for video in every if video.group not in ("", _id_of_file(video))}
+        rows = {f"{video.id}\n{video.label}": _row(video, splits, groups) for video in videos}
+        new = {f"{video.id}\n{video.label}": _row(video, splits, groups) for video in suggested}
         used = {column for row in (*rows.values(), *new.values()) for column in row}
         columns = ["video", "start", "end", "start_frame", "end_frame", "label", *splits.values(), "group"]
         columns = [column for column in columns if column in used]
@@ -78,11 +79,11 @@ def _id_of_file(video: Video) -> str:
     return video.id.rpartition("@")[0] if video.span and "@" in video.id else video.id
 
 
-def _row(video: Video, splits: Mapping[str, str]) -> Row:
-    """Return the cells of a video; ``splits`` gives the column of each split."""
+def _row(video: Video, splits: Mapping[str, str], groups: Collection[str]) -> Row:
+    """Return the cells of a video, given the column of each split, and the groups that need a cell."""
     row = {"video": name_of(video), "label": video.label}
     row |= {column: video.splits.get(name) or "none" for name, column in splits.items()}
-    if video.group not in ("", _id_of_file(video)):
+    if video.group in groups:
         row["group"] = video.group
     if video.span:
         # From the id, which has frame numbers if the table had them: other cells would give another id.

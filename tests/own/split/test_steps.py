@@ -4,7 +4,7 @@ import os
 import shutil
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from random import Random
 
@@ -14,6 +14,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
 from cocon.own.folder.followed_table import TableUpdate, start_following
+from cocon.own.folder.known_clips import read_known_clips, write_known_clips
 from cocon.own.setup.new_table import generate_table, table_of_given
 from cocon.own.split import memory
 from cocon.own.split.contents import Contents
@@ -217,6 +218,22 @@ def test_few_scenes_without_labels_leave_clips_to_set_aside() -> None:
     for number in range(12):
         film(Path(f"videos/{number}.mp4"), str(number), room=1 + number % 3)
     assert len(run(in_folder_without_labels()).set_aside) == 3
+
+
+def test_a_table_without_labels_that_has_no_scenes_gets_them_once() -> None:
+    for number in range(24):
+        film(Path(f"videos/{number}.mp4"), str(number), room=1 + number % 6)
+    settings = in_folder_without_labels()
+    rows = [f"{number}.mp4,,train,{number}" for number in range(24)]
+    put(TABLE, "\n".join(["video,label,split,group", *rows]))
+    start_following(settings)
+    assert len(groups_in(list_videos(settings))) == 24
+    write_known_clips(TABLE, replace(read_known_clips(TABLE), has_scenes=False))
+    put(TABLE, TABLE.read_text().replace("train,23", "train,mine"))
+    TableUpdate(settings).write()
+    assert sorted(map(len, groups_in(list_videos(settings)))) == [4] * 6
+    assert "23.mp4,,train,mine" in TABLE.read_text()
+    assert not TableUpdate(settings).is_needed
 
 
 def in_folder_without_labels() -> FolderDataset:
