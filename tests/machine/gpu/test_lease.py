@@ -191,9 +191,11 @@ def test_small_jobs_do_not_overtake_a_large_one_for_ever(hold):
     assert said(small) == "GPU 0"
     large = hold(devices="0")
     assert said(large).startswith("waiting")
-    assert said(hold(devices="0", options="--jobs-per-gpu 2")).startswith("waiting")
+    later = hold(devices="0", options="--jobs-per-gpu 2")
+    assert said(later).startswith("waiting")
     small.terminate()
     assert said(large) == "GPU 0"
+    assert later.poll() is None, "it has not had its turn yet"
 
 
 def test_a_job_that_runs_out_of_memory_beside_others_is_repeated_alone(tmp_path, hold):
