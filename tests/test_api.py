@@ -99,6 +99,7 @@ def test_every_public_docstring_has_an_example_that_holds() -> None:
     assert Path("run/videos.csv").read_text() == Path("run/fit.csv").read_text(), "the split of cocon run"
 
 
+@pytest.mark.thorough
 @pytest.mark.e2e
 def test_a_repeated_fit_finds_its_model_up_to_date(capfd: pytest.CaptureFixture[str]) -> None:
     classifier = cocon.VideoClassifier("run", published_models=[], verbose=False)

@@ -186,6 +186,7 @@ def test_help_and_lists_without_any_extra(repository: Path, tmp_path: Path) -> N
     assert "skipped: " in (tmp_path / "results" / "mine" / "checked.csv").read_text()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "package", "extra"),
     [

@@ -65,6 +65,7 @@ def test_a_worker_is_compared_with_the_bare_decoding() -> None:
     assert found["ratio"] == pytest.approx(found["decoding"] / found["worker"], abs=0.001)
 
 
+@pytest.mark.thorough
 def test_gradient_caching_needs_less_memory_than_one_batch_of_all_views() -> None:
     found = smoke("global_batch")
     assert found["stage2"]["memory"] < 1

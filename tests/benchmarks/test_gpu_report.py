@@ -61,6 +61,7 @@ def task(seconds: float = 600) -> Task:
     return Task("cpu", quick=True, end=time.time() + seconds, peaks={})
 
 
+@pytest.mark.thorough
 def test_a_part_runs_in_a_process_and_its_failure_is_a_row(monkeypatch):
     rows = dict(part.in_a_process("card", task()))
     assert list(rows) == ["card bf16", "card tf32", "card fp32", "card copy", "card upload"]

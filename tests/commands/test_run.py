@@ -53,6 +53,7 @@ def described(folder: Path, *files: Path) -> tuple[list[str], list[Path]]:
     return describe_folder(folder, Choices(dry_run=True), load_config(*files), files)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("videos", "shards"), [(120, 4), (400, 8), (1801, 10)])
 def test_shards_keep_several_cores_busy(clips: Path, videos: int, shards: int) -> None:
     put(clips, [f"v{number}.mp4" for number in range(videos)])

@@ -102,6 +102,7 @@ def test_each_correction_has_a_name_of_its_own_and_keeps_it() -> None:
     assert set(OF_0_20.split()) <= set(names)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("release", "dataset"), [("0.2.0", "mine"), ("0.14.0", "clips")])
 def test_a_kill_before_any_write_leads_to_the_same_project(
     release: str, dataset: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -161,6 +161,7 @@ def test_torchvision_loads_the_weights_strictly_and_gives_our_features(
     assert_card_gives_our_features(tmp_path / "encoder", ["rgb"])
 
 
+@pytest.mark.thorough
 def test_views_that_torchvision_cannot_read_are_named_and_the_others_written(
     checkpoint: Callable[..., Path], checkpoints: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -215,6 +215,7 @@ def test_a_file_that_came_with_a_model_is_used_and_verified(makers, download, tm
     assert download.call_count == 0
 
 
+@pytest.mark.thorough
 def test_a_python_without_pip_gets_the_wheel_from_the_index_of_uv(server, tmp_path, monkeypatch):
     with zipfile.ZipFile(tmp_path / FILENAME, "w") as archive:
         archive.writestr("toy-1.2.dist-info/METADATA", "Metadata-Version: 2.1\nName: toy\nVersion: 1.2\n")

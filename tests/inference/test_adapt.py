@@ -186,6 +186,7 @@ def test_a_bundle_that_was_adapted_to_other_footage_is_kept() -> None:
     assert Path("shipped.old/model.json").read_text() == Path("for_ward/model.json").read_text()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("has_list", [True, False])
 @pytest.mark.parametrize("kind", ["adaptation", "bundle", "model", "export"])
 def test_foreign_files_and_the_own_input_stay_in_a_replaced_folder(

@@ -98,6 +98,7 @@ def test_a_longer_clip_has_smaller_frames() -> None:
     assert [Occluder.of(video, seconds).frames_THWC.shape[1] for seconds in (5, 30, 120)] == [360, 360, 180]
 
 
+@pytest.mark.thorough
 def test_a_stopped_command_resumes(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     videos = [write_video(Path(f"{colour}.mp4"), [colour] * 6) for colour in (0, 1)]
     predict = ["predict", *videos, "--model", folder, "--explain", "--output", "why.html"]

@@ -45,6 +45,7 @@ def loaded(folder: Path) -> Iterator[cocon.VideoClassifier]:
         yield model
 
 
+@pytest.mark.thorough
 def test_the_table_is_whole_after_a_kill_and_a_second_start(
     folder: Path, camera: Camera, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -92,6 +93,7 @@ def test_the_example_plays_a_file_to_its_end(
     assert capsys.readouterr().out.splitlines()[-1] == f"1.9 s: {CLASSES[2]}"
 
 
+@pytest.mark.thorough
 def test_zero_shot_labels(
     project: Project, camera: Camera, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -92,6 +92,7 @@ def test_a_bundle_gives_a_row_per_label_also_from_kept_scores(fitted: cocon.Vide
     assert {caption.label for caption in Captions(everything[:1]).at(0.5)} == {"", "<red>", "warm"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "table",
     [
@@ -107,6 +108,7 @@ def test_evaluation(fitted: cocon.VideoClassifier, table: str, capsys: pytest.Ca
     assert "(macro): 90.0 %" in capsys.readouterr().out
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", sorted(TABLES | PRINTED))
 def test_evaluate_reads_every_table(fitted: cocon.VideoClassifier, form: str) -> None:
     labels = {"new/0.mp4": ["<red>", "warm"], "new/1.mp4": ["warm"], "new/2.mp4": []}
@@ -194,6 +196,7 @@ def test_what_needs_one_label_says_so(
         cocon.suggest(fitted.folder_.parent)
 
 
+@pytest.mark.thorough
 def test_an_indicator_matrix_keeps_its_columns(fitted: cocon.VideoClassifier) -> None:
     workdir = shutil.copytree(fitted.workdir, "run")
     paths = [Path(fitted.workdir).parent / "videos" / f"{number}.mp4" for number in range(24)]

@@ -207,6 +207,7 @@ def test_a_terminal_says_what_the_summary_is(
     assert "latency" in columns.split()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("with_model", [True, False])
 def test_labels_are_compared_with_the_features_of_the_published_model(
     project: Project, with_model: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -377,6 +378,7 @@ def test_the_extraction_can_start_before_torch_is_imported() -> None:
     assert json.loads(subprocess.run([sys.executable, "-c", code], capture_output=True).stdout) == []
 
 
+@pytest.mark.thorough
 def test_a_long_video_is_scored_in_chunks_and_resumes(monkeypatch: pytest.MonkeyPatch) -> None:
     write_video(Path("long.mp4"), [0] * 300 + [2] * 500 + [1] * 300)
     monkeypatch.setattr("cocon.inference.views.chunked_windows._MOST_WHOLE", 2)

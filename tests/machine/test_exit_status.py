@@ -163,6 +163,7 @@ def in_shell(line: str, **environment: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.thorough
 def test_nobody_reads_the_output(tmp_path: Path) -> None:
     path = tmp_path / "x.h5"
     long = {str(number): "long " * 100 for number in range(50)}

@@ -161,6 +161,7 @@ def test_a_job_has_its_own_number_of_blas_threads(
     assert output(job, code, "import numpy").split() == ["True", "500.0", str(min(threads, 64))]
 
 
+@pytest.mark.thorough
 def test_no_command_ends_the_forking_by_its_imports(monkeypatch: pytest.MonkeyPatch) -> None:
     """A library that starts a thread when it is imported would, and runs and tests would only be slow."""
     monkeypatch.setenv("PATH", str(warm.folder()), prepend=os.pathsep)

@@ -66,6 +66,7 @@ def running(
                 os.killpg(run.pid, signal.SIGKILL)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("to_group", [False, True])
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_job_gets_a_signal_once_and_is_waited_for(

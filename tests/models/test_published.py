@@ -65,6 +65,7 @@ def test_the_normalisation_is_that_of_the_weights() -> None:
     torch.testing.assert_close(found[..., 2:-2, 2:-2], expected[..., 2:-2, 2:-2])
 
 
+@pytest.mark.thorough
 def test_only_rgb_starts_from_them(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     file = tmp_path / "s3d.pth"
     published = encoder_of("s3d")

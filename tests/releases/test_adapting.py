@@ -47,6 +47,7 @@ def test_a_model_of_clips_learns_the_labels_of_another_camera(
     assert [result.label for result in results] == [result.path.parent.name for result in results]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("release", [pytest.param("0.7.0", marks=pytest.mark.thorough), "0.12.0"])
 def test_a_model_of_recordings_is_centred_on_another_camera_and_not_on_its_own(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

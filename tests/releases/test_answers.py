@@ -53,6 +53,7 @@ def assert_the_same_table(
             assert found == wanted
 
 
+@pytest.mark.thorough
 def test_exported_encoders_give_the_same_embeddings(tmp_path: Path) -> None:
     folder = unpacked("0.4.0", tmp_path)
     cocon(

@@ -253,6 +253,7 @@ def nearly(file: Path) -> bytes:
     return file.read_bytes().rstrip().rpartition(b"\n")[0] + b"\n"
 
 
+@pytest.mark.thorough
 def test_a_corrected_result_stays_until_its_successor_is_complete(project: Callable[[str], Project]) -> None:
     finished = project("0.15.0")
     model = finished.folder / "results/clips/model/classifier.npz"
@@ -266,6 +267,7 @@ def test_a_corrected_result_stays_until_its_successor_is_complete(project: Calla
     assert model.read_bytes() == former
 
 
+@pytest.mark.thorough
 def test_the_first_run_stops_if_it_lacks_the_file_that_no_run_has_noted(
     project: Callable[[str], Project],
 ) -> None:
@@ -302,6 +304,7 @@ def test_the_first_split_keeps_its_encoders_beside_a_second_one(project: Callabl
     assert finished.plan("clips/")["pretrain_stage2"] == 1
 
 
+@pytest.mark.thorough
 def test_new_defaults_are_stored_by_a_run_and_not_by_a_dry_run(project: Callable[[str], Project]) -> None:
     finished = project("0.16.0")
     defaults = finished.folder / "results/clips/defaults.yaml"
@@ -317,6 +320,7 @@ def test_new_defaults_are_stored_by_a_run_and_not_by_a_dry_run(project: Callable
 WITH_SOUND_SHARDS = [release for release in RELEASES if release != "0.4.0"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("release", oldest_and_newest(WITH_SOUND_SHARDS))
 def test_a_new_video_is_extracted_like_its_neighbours(
     project: Callable[[str], Project], release: str
@@ -352,6 +356,7 @@ def test_a_new_test_video_trains_nothing(project: Callable[[str], Project], rele
     assert not [rule for rule in planned if rule.startswith("pretrain")]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_copied", [False, True])
 def test_a_classifier_that_one_job_trained_and_tested_is_only_tested_again(
     project: Callable[[str], Project], is_copied: bool
@@ -426,6 +431,7 @@ def test_a_refused_run_leaves_an_early_project_as_it_is(project: Callable[[str],
     assert early.plan("eval_mine") == {}
 
 
+@pytest.mark.thorough
 def test_the_videos_are_unpacked_again_or_stay_behind(project: Callable[[str], Project]) -> None:
     finished = project("0.16.0")
     finished.run("clips/", "--touch")  # accepts its figures by class

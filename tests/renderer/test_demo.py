@@ -212,6 +212,7 @@ def _alive(group: int) -> bool:
     return True
 
 
+@pytest.mark.thorough
 def test_a_killed_render_leaves_no_process_and_goes_on(tmp_path):
     chosen = settings(tmp_path / "demo", frames=2, size=32)
     command = [sys.executable, "-m", "cocon", "render", "--processes", "2"]

@@ -50,6 +50,7 @@ def test_the_sample_does_not_grow_with_the_videos(videos: int, pictures: int) ->
     assert len(sample) == min(videos, teaching.MOST_FRAMES)
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("cached_mobilenet")
 def test_masks_teach_where_the_subject_is_and_test_videos_are_not_read(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

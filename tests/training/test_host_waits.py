@@ -124,6 +124,7 @@ def test_a_step_of_pretraining_waits_for_nothing(context: RunContext, preset: st
     assert counting.fetched == 1
 
 
+@pytest.mark.thorough
 def test_the_papers_step_of_four_batches_has_few_kernels_and_waits_for_nothing(
     context: RunContext, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -189,6 +190,7 @@ def test_a_step_of_fine_tuning_waits_for_nothing(context: RunContext, optimiser:
     assert (counting.sent, counting.fetched) == (3, 1)  # clips, labels and random numbers
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("batch", [4, 16])
 @pytest.mark.parametrize("views", KERNELS)
 def test_a_step_has_few_kernels(context: RunContext, views: tuple[str, ...], batch: int) -> None:

@@ -264,6 +264,7 @@ def test_the_best_epoch_by_neighbours_of_other_groups(labelled: Job, monkeypatch
     assert_same_weights(load_file(this.output / "rgb.safetensors"), dict(kept[2]))
 
 
+@pytest.mark.thorough
 def test_a_choice_by_probe_is_the_same_when_resumed(labelled: Job) -> None:
     accuracies = [row["group_knn/mean"] for row in assert_resumes(labelled(**BY_PROBE), 2, 6, 9)]
     epochs = [info_of(labelled(name)).extra["epoch"] for name in ("out", "whole")]
@@ -416,6 +417,7 @@ def test_frames_smaller_than_the_crop_are_refused_at_the_start(job: Job) -> None
     run(job(clip=clip, **scaled))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_named", [False, True])
 def test_an_earlier_checkpoint_replaces_one_that_does_not_fit(job: Job, is_named: bool) -> None:
     run(job("whole"))

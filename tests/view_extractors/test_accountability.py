@@ -56,6 +56,7 @@ def decoded_videos(*arguments):
     return [call.args[0].stem for call in opened.call_args_list]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("stop", "status", "message"),
     [
@@ -82,6 +83,7 @@ def test_stopped_run_is_finished_by_the_same_command(folder, monkeypatch, stop, 
     assert {row.id: row.frames for row in verify(folder / "flow.h5")} == {"a": 3, "b": 2, "z": 40}
 
 
+@pytest.mark.thorough
 def test_second_process_on_one_output_keeps_out(folder):
     arguments = ("flow", "videos", "--output", "flow.h5", "--settings", SLOW)
     first = start(folder, *arguments)
@@ -104,6 +106,7 @@ def test_two_processes_in_one_folder_do_not_meet(folder):
     assert sorted(path.name for path in folder.iterdir()) == ["one.h5", "two.h5", "videos"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("room", "kept"),
     [(lambda whole: 600, 0), (lambda whole: whole // 2, 2), (lambda whole: whole - 1, 3)],

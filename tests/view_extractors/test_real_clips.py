@@ -44,6 +44,7 @@ def test_metadata_that_is_no_utf8(shared_data):
     assert video.reason == ""
 
 
+@pytest.mark.thorough
 def test_every_real_clip_is_whole(shared_data):
     """No whole file is called repaired."""
     paths = [path for path in (shared_data / "clips").rglob("*") if path.suffix in (".avi", ".mkv", ".mp4")]

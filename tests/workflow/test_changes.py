@@ -347,6 +347,7 @@ def keys_by_plan() -> list[dict[str, Any]]:
     return list(groups.values())
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("keys", keys_by_plan(), ids=lambda keys: " ".join(keys)[:80])
 def test_keys_plan_their_stage_and_what_follows(project: Finished, keys: dict[str, Any]) -> None:
     assert project.after(keys) == EXPECTED[next(iter(keys))]
@@ -358,6 +359,7 @@ def test_each_key_by_itself_changes_a_result(project: Finished, monkeypatch: pyt
     assert [path for path in ACTIVE if depends(with_keys(DOCUMENT, {path: KEYS[path]})) == usual] == []
 
 
+@pytest.mark.thorough
 def test_each_way_back_to_a_default_is_noticed(project: Finished, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(project.folder)
     now, usual = depends(DOCUMENT), defaults_of()
@@ -457,6 +459,7 @@ def test_a_change_of_the_table(project: Finished, rows: list[str], plan: dict[st
     assert project.plan(TARGET) == plan
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "file",
     [{"time": LONG_AGO + 1000}, {"time": LONG_AGO - 1000}, {"time": 2_130_000_000}, {"content": b"longer"}],
@@ -471,6 +474,7 @@ def test_a_video_is_replaced(project: Finished, file: dict[str, Any]) -> None:
 ONE_TEST_VIDEO = follows(features=True, test=True) | {"index": 1} | extracted(*VIEWS, shards=1)
 
 
+@pytest.mark.thorough
 def test_a_test_video_trains_nothing(copied: Finished) -> None:
     write_table(copied.folder, [*ROWS, "a99,a,test"])
     assert copied.plan(TARGET) == ONE_TEST_VIDEO
@@ -513,6 +517,7 @@ def test_the_plan_says_why_and_a_change_back_repeats_nothing(project: Finished) 
     assert project.plan(TARGET) == NOTHING
 
 
+@pytest.mark.thorough
 def test_the_plan_names_the_files_that_changed(copied: Finished) -> None:
     copied.run("--force", "results/mine/manifest.csv")
     write_video(copied.folder, "a0", content=b"another video")
@@ -552,6 +557,7 @@ def test_several_changes_at_once_are_one_run(project: Finished) -> None:
 # ------------------------------------------------------------------- everything else
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("path", "value", "plan"),
     [
@@ -598,6 +604,7 @@ def test_a_pretraining_more_trains_only_that(project: Finished) -> None:
 # ------------------------------------------------------- jobs that failed in between
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("path", "value", "lost"),
     [

@@ -48,6 +48,7 @@ def contents(path: Path) -> dict[Path, bytes]:
     return {file: file.read_bytes() for file in (path, *path.rglob("*")) if file.is_file()}
 
 
+@pytest.mark.thorough
 def test_a_table_outlasts_a_failure_and_a_kill_and_is_then_made_again(two_videos: Workflow) -> None:
     workflow = two_videos
     workflow.configure(document_with(FEW_VIDEOS, views=["rgb"]))

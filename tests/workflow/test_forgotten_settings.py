@@ -69,6 +69,7 @@ def test_it_stops_and_both_ways_of_its_hint_go_on(project: Workflow, file: str, 
     assert STOP not in project.run("-n", *given(file), *replace)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("changes", "named"),
     [

@@ -78,6 +78,7 @@ def test_a_rule_of_one_s_own_reruns_as_in_plain_snakemake(workflow: Workflow, re
     assert workflow.plan(*targets, "--rerun-triggers", "mtime") == {}
 
 
+@pytest.mark.thorough
 @pytest.mark.e2e
 def test_the_manual_s_own_rules_and_its_renamed_module(workflow: Workflow, repository: Path) -> None:
     (module,) = re.findall(r"```snakemake\n(.*?)```", (repository / "docs/plugins.md").read_text(), re.S)

@@ -152,6 +152,7 @@ def test_tracks_are_searched_embedded_and_exported() -> None:
     assert exported.start[np.argmax(similarities_W * (exported.start > 20))] == pytest.approx(40, abs=2.1)
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("project")
 def test_a_change_reruns_what_depends_on_it() -> None:
     def planned() -> set[str]:

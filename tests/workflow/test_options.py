@@ -55,6 +55,7 @@ def test_a_sweep_without_its_videos_stops_no_other_target(fresh: Workflow) -> No
     assert "there is no folder unplugged" in fresh.fail("ablation_centring", "--configfile", str(settings))
 
 
+@pytest.mark.thorough
 def test_each_command_before_the_download_and_after_it(fresh: Workflow) -> None:
     assert fresh.plan(*FORCERUN)["get"] == fresh.plan(*UNTIL)["get"] == 1
     assert re.search("`cocon run get_hmdb51 .*--cores .*` gets them", fresh.fail(*TOUCH))

@@ -19,6 +19,7 @@ LONG = {
 OWN = {"protocols": ["linear_sgd", "mine", "finetune_coclr"], "own": {"mine": {"like": "linear"}}}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("views", "keys", "evaluation"),
     [

@@ -83,6 +83,7 @@ def with_videos(workflow, datasets: dict[str, Any]) -> None:
     stand_in_videos(workflow.folder, datasets)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", PUBLIC)
 def test_public_data_sets_are_planned_from_their_lists(public, name: str) -> None:
     section = PUBLIC[name]
@@ -127,6 +128,7 @@ def test_the_official_lists_give_the_whole_plan(workflow, shared_data: Path, dat
     assert workflow.plan(f"eval_{dataset}") == whole_plan(dataset, 40, 3)
 
 
+@pytest.mark.thorough
 def test_a_folder_of_the_users_own(workflow, tmp_path: Path) -> None:
     rows = [f"{c}/{n},{c},{'test' if n == 2 else 'train'}" for c in ("a", "b c") for n in range(3)]
     write_table(tmp_path, rows)

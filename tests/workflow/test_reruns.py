@@ -147,6 +147,7 @@ def test_any_sequence_ends_with_the_results_of_a_clean_run(project: Trained, see
     np.testing.assert_equal(outcome, project.outcome())
 
 
+@pytest.mark.thorough
 def test_amp_off_repeats_a_training_only_if_it_was_computed_in_bf16(project: Trained) -> None:
     in_float32 = with_keys(DOCUMENT, {"recipes.r.pretraining.amp": "off"})
     project.configure(in_float32)
@@ -176,6 +177,7 @@ def test_a_mistaken_setting_that_is_stopped_loses_nothing(project: Trained, sign
     assert project.files("results/mine/pretrain") == before
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", [[], ["--no-hooks"]])
 def test_an_interrupted_forced_stage_stays_planned(project: Trained, options: list[str]) -> None:
     assert project.interrupt("pretrain_stage2", "INT", "--forcerun", "pretrain_stage2", *options)
@@ -336,6 +338,7 @@ def test_a_settings_file_goes_on_top_of_the_bundled_recipe_unless_results_were_m
     assert project.plan("extract_mine", "--configfile", "mine.yaml") == {}
 
 
+@pytest.mark.thorough
 def test_given_encoders_are_evaluated_and_never_trained_over(project: Trained) -> None:
     results = project.folder / "results/mine"
     project.run("pretrain_mine")

@@ -150,6 +150,7 @@ def test_one_split_more(each: Workflow) -> None:
     assert after(each, rows, f"{COLUMNS},split_3") == ONE_SPLIT
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("use_unlabelled", [pytest.param(False, marks=pytest.mark.thorough), True])
 def test_a_second_split_evaluates_the_first_again_but_keeps_its_encoders(
     tmp_path: Path, use_unlabelled: bool
@@ -162,6 +163,7 @@ def test_a_second_split_evaluates_the_first_again_but_keeps_its_encoders(
         assert after(project, rows).items() >= (TRAINED | BOTH_JUDGED).items()
 
 
+@pytest.mark.thorough
 def test_folds(tmp_path: Path) -> None:
     plan = after(prepared(tmp_path, folds="leave_one_group_out"), VIDEOS, "label,group")
     assert (plan["pretrain_stage2"], plan["finetune"], plan["features"]) == (16, 32, 2 + 32)
@@ -179,6 +181,7 @@ def test_one_video_for_pretraining_only_is_common_to_all_folds(tmp_path: Path) -
     assert "--leave-out" not in shown
 
 
+@pytest.mark.thorough
 def test_an_ablation_is_of_all_splits_and_seeds(tmp_path: Path) -> None:
     project = prepared(tmp_path)
     few = {"dataset": "mine", "seeds": 2, "pretrainings": ["random", "cpc_sync", "cmc"]}

@@ -289,6 +289,7 @@ def test_copies_that_stop(tmp_path: Path) -> None:
     travels.teardown()
 
 
+@pytest.mark.thorough
 def test_a_journey_without_jobs(tmp_path: Path) -> None:
     """Its results are empty files, so that no job has to run."""
     finished = Travelling(tmp_path, "hmdb51")

@@ -37,6 +37,7 @@ def accuracies(frequencies: list[float], seed: int, strangers: int = 0) -> tuple
     return balanced_accuracy_score(true_N, without), balanced_accuracy_score(true_N, with_them)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("frequencies", "strangers", "gain"),
     [

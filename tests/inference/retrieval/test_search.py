@@ -84,6 +84,7 @@ def test_a_read_only_project_is_searched_from_another_folder(
     assert list(tmp_path.glob("cache/search/*/example.npz"))
 
 
+@pytest.mark.thorough
 def test_a_file_of_a_model_is_searched_as_its_project_is(
     project: Project, folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

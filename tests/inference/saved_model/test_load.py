@@ -50,6 +50,7 @@ def evaluated(project: Project, folder: Path, protocol: str, method: str, views:
     return output.with_suffix(".npz")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("method", "views"), [("all", VIEWS), ("weighted", VIEWS[:3]), ("best", VIEWS[:2])])
 def test_a_copy_gives_from_the_files_what_the_evaluation_stored(
     project: Project, tmp_path: Path, method: str, views: list[str]

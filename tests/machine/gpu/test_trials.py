@@ -16,6 +16,7 @@ def test_on_the_cpu(part: str) -> None:
     assert compare((TRIALS | {"training": training})[part], "cpu").apart == pytest.approx(0, abs=1e-4)
 
 
+@pytest.mark.thorough
 def test_in_a_process_of_its_own() -> None:
     assert try_part("convolutions", "cpu").apart == 0
 

@@ -38,6 +38,7 @@ def run(folder: str, **options: Any) -> Config:
     return load_config(CONFIG, *files)
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("finished")
 @pytest.mark.parametrize("name", ["clips", "rec", "tracks", "paired"])
 def test_a_folder_is_renamed_and_moved_with_its_views_and_its_table(name: str) -> None:

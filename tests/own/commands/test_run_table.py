@@ -37,6 +37,7 @@ def ids_under_test() -> list[str]:
     return [video.id for video in list_videos(section) if video.splits["1"] == "test"]
 
 
+@pytest.mark.thorough
 def test_whole_recordings_are_tested_and_the_table_stays_the_users() -> None:
     write_table("1234")
     output = cocon_run(*COMMAND)

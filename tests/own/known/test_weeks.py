@@ -162,6 +162,7 @@ class Weeks(RuleBasedStateMachine):
             self.learned = trained
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("kind", KINDS)
 def test_files_keep_what_they_have_under_any_name(kind: str) -> None:
     options = settings(

@@ -107,6 +107,7 @@ def training_clips(settings: FolderDataset, ids: list[str]) -> ClipDataset:
     return ClipDataset(shards, ids, clip, None)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(8))
 def test_a_mark_arrives_in_every_view_or_its_lack_is_told(seed: int, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)

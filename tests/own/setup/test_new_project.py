@@ -33,6 +33,7 @@ def started(videos: Path | list[Video], workdir: Path) -> tuple[list[dict[str, s
         return list(csv.DictReader(lines)), "\n".join(said)
 
 
+@pytest.mark.thorough
 def test_a_folder_and_its_labelled_paths_get_one_split_by_content(tmp_path: Path) -> None:
     folder = tmp_path / "videos"
     for seed in range(8):

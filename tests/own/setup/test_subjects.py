@@ -54,6 +54,7 @@ def offline(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return asked
 
 
+@pytest.mark.thorough
 def test_an_animal_gets_crops_by_motion_and_no_person_network(animal: Path) -> None:
     settings, (line,) = decided([animal, animal.with_name("missing.mp4")])
     assert line.startswith("The person detector finds nobody in ")
@@ -66,6 +67,7 @@ def test_an_animal_gets_crops_by_motion_and_no_person_network(animal: Path) -> N
     assert (extraction.mask.backend, extraction.rgb.short_side) == ("motion", 180)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("pattern", ["ur_fall/videos/*.mp4", "hockey/*.avi", "jhmdb/videos/*/*.avi"])
 def test_real_persons_keep_the_usual_settings(shared_data: Path, pattern: str) -> None:
     settings, (line,) = decided(sorted((shared_data / "sets").glob(pattern)))

@@ -147,6 +147,7 @@ def test_doubt_about_a_video_is_an_error(names):
         names.find("xx.mp4", "line 5")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("table", "name", "text"),
     [

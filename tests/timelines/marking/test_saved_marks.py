@@ -175,6 +175,7 @@ def test_every_page_has_each_saved_mark_once(unlabelled: Path) -> None:
     run_state_machine_as_test(seed(0)(lambda: Lab(unlabelled)), settings=effort)
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("project")
 def test_overwritten_marks_count_until_they_are_discarded(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO", "cocon")
@@ -292,6 +293,7 @@ def test_a_table_that_was_only_touched_does_not_undo_a_correction() -> None:
     assert rows == {("twitch", "2002-01-01T00:00:00.123Z"), (NONE, "2002-01-01T00:00:00.123Z")}
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("project")
 @pytest.mark.parametrize("has_next_round", [True, False])
 def test_edits_by_hand_count_in_a_folder_that_has_the_earlier_table(has_next_round: bool) -> None:

@@ -92,6 +92,7 @@ def test_both_persons_are_found_and_keep_their_places(two):
         assert x[:, 11].max() - x[:, 11].min() > 20, "two different persons"
 
 
+@pytest.mark.thorough
 def test_in_real_clips_everybody_is_found_and_nobody_else(shared_data):
     def counts(*names):
         return np.array([len(p.boxes_P4) for name in names for p in made(2).infer(clip(shared_data, name))])

@@ -31,6 +31,7 @@ def tried(plan: dict[str, int]) -> dict[str, int]:
     return {rule.removeprefix("try_"): count for rule, count in plan.items() if rule.startswith("try_")}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "expected"),
     [
@@ -44,6 +45,7 @@ def test_only_planned_stages_are_tried(paper: Workflow, command: str, expected: 
     assert tried(paper.plan(*command.split())) == expected
 
 
+@pytest.mark.thorough
 def test_finished_work_is_neither_tried_nor_repeated(paper: Workflow) -> None:
     paper.finish("pretrain_ucf101")
     shutil.rmtree(paper.folder / "results/ucf101/trial")  # as in a project of an earlier release

@@ -157,6 +157,7 @@ def test_the_encoders_of_a_fold_outlast_a_new_name_unless_they_have_seen_its_tes
     assert outcomes == {True, False}
 
 
+@pytest.mark.thorough
 def test_an_earlier_project_follows_its_folders_when_asked(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -31,6 +31,7 @@ def write_videos(folder: Path) -> None:
     (folder / "table.csv").write_text("video,label,split\n0.mp4,x,train\na.mp4,x,train\nb.mp4,x,test\n")
 
 
+@pytest.mark.thorough
 def test_the_shards_are_those_of_separate_jobs(tmp_path: Path) -> None:
     models = {"published_models": [str(tiny_model(tmp_path / "tiny"))]}
     write_videos(tmp_path)
@@ -58,6 +59,7 @@ def test_the_shards_are_those_of_separate_jobs(tmp_path: Path) -> None:
     assert RULE not in alone
 
 
+@pytest.mark.thorough
 def test_added_videos_of_several_shards_share_a_pass_that_decodes_only_them(tmp_path: Path) -> None:
     write_videos(tmp_path)
     workflow = Workflow(tmp_path)
