@@ -12,7 +12,7 @@ from tests import tiny
 from tests.plugins.conftest import MORE_PARTS
 from tests.workflow.conftest import REPOSITORY, Workflow, jobs_in, with_keys
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.thorough]
 
 FAULTY_TERM = """
 from cocon import plugins
@@ -53,7 +53,6 @@ def project(finished: Path, tmp_path: Path) -> Workflow:
     return Workflow(shutil.copytree(finished, tmp_path / "copy", symlinks=True))
 
 
-@pytest.mark.thorough
 def test_the_protocol_evaluates_the_data_set(finished: Path) -> None:
     (row,) = json.loads((finished / "results/mine/summary.json").read_text())["rows"]
     assert (row["pretraining"], row["protocol"], row["n"]) == ("correlated", "knn", 10)

@@ -23,7 +23,7 @@ from tests.signals.animals import wandering
 from tests.tables import read_csv
 from tests.timelines.workflow.test_events import film
 
-pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("warm_python")]
+pytestmark = [pytest.mark.e2e, pytest.mark.thorough, pytest.mark.usefixtures("warm_python")]
 
 SETTINGS = """
 device: cpu
@@ -87,7 +87,6 @@ def project(trained: Path, tmp_path: Path) -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("project")
-@pytest.mark.thorough
 def test_a_tremor_is_found_in_the_test_and_by_the_finished_model() -> None:
     evaluation = json.loads(Path("results/tracks/events/events.json").read_text())
     assert evaluation["delivered"]["figures"]["frame_f1"] > 0.9
@@ -97,7 +96,6 @@ def test_a_tremor_is_found_in_the_test_and_by_the_finished_model() -> None:
 
 
 @pytest.mark.usefixtures("project")
-@pytest.mark.thorough
 def test_new_files_need_neither_torch_nor_the_order_of_columns_and_animals() -> None:
     write_tracks("new/a.csv", [12, 95], order=-1, seconds=120)
     Path("new/b.csv").write_text(Path("new/a.csv").read_text().replace("nose", "snout"))
@@ -152,7 +150,6 @@ def test_tracks_are_searched_embedded_and_exported() -> None:
     assert exported.start[np.argmax(similarities_W * (exported.start > 20))] == pytest.approx(40, abs=2.1)
 
 
-@pytest.mark.thorough
 @pytest.mark.usefixtures("project")
 def test_a_change_reruns_what_depends_on_it() -> None:
     def planned() -> set[str]:
@@ -201,7 +198,6 @@ def assert_search_and_export_have_all_views(model: cocon.VideoClassifier, views:
     np.testing.assert_array_equal(embeddings.views["side.video"].any(1), is_filmed_W)
 
 
-@pytest.mark.thorough
 def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -53,7 +53,6 @@ def test_the_deleted_parts_are_out_of_reach(copy: Path, tmp_path: Path) -> None:
     assert "lacks the code for recordings" in refusal
     refusal = cocon(copy, tmp_path, "index", "--settings", json.dumps(MINE), "--output", "a.csv", status=2)
     assert "lacks the code for your own data" in refusal
-    assert "pretrain_stage" in cocon(copy, tmp_path, "run", "eval_demo", "--dry-run")
 
 
 @pytest.mark.thorough

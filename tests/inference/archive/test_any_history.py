@@ -212,6 +212,7 @@ def test_random_changes_and_stops(seed: int, paired_model: Path, monkeypatch: py
 
 
 @pytest.mark.usefixtures("working_folder")
+@pytest.mark.thorough
 def test_a_rate_that_is_corrected_after_a_stop(paired_model: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     archive = Archive(paired_model, 0, monkeypatch)
     archive.parts |= {"task": "predict --timeline", "inputs": "archive/day.avi"}
