@@ -35,14 +35,14 @@ _OF_STEP = "COCON_STEP_GPUS"
 class _Offer(NamedTuple):
     """The ``free`` quarters of a card, which this process has locked, and how many of them a job needs.
 
-    A job that keeps the ``claim`` while it waits gets the card's other quarters first.
+    A job that keeps the ``reservation`` while it waits gets the card's other quarters first.
     """
 
     node: str
     device: str
     free: list[Lock]
     needed: int
-    claim: list[Lock]
+    reservation: list[Lock]
 
 
 def take(count: int, jobs_per_gpu: int = 1, memory: int = 0) -> list[Lock]:
@@ -100,8 +100,8 @@ def _acquire(nodes: Sequence[str], wanted: int, count: int, jobs_per_gpu: int, m
         kept = [lock for offer in chosen for lock in offer.free[: offer.needed]]
         # Smaller jobs would overtake this one for ever. Two that save up could block each other.
         if not chosen and count == 1 and offers and (turn := _lock(folder / "saving")):
-            kept = turn + offers[0].claim + offers[0].free
-        taken = [lock for offer in offers for lock in (*offer.free, *offer.claim)]
+            kept = turn + offers[0].reservation + offers[0].free
+        taken = [lock for offer in offers for lock in (*offer.free, *offer.reservation)]
         _release([lock for lock in taken if lock not in kept] + choosing)
         if chosen:
             return chosen
@@ -128,10 +128,10 @@ def _offers(node: str, cards: Mapping[str, Card], jobs_per_gpu: int, folder: Pat
     offers = []
     for device, card in sorted(cards.items(), key=lambda entry: -entry[1].free):
         name = re.sub(r"\W", "_", card.identity or device) + (f"@{node}" if node else "")
-        if claim := _lock(folder / f"{name}.saved"):  # otherwise a waiting job saves up its quarters
+        if reservation := _lock(folder / f"{name}.reserved"):  # or else a waiting job has it
             free = [lock for quarter in range(_QUARTERS) for lock in _lock(folder / f"{name}.{quarter}")]
             needed = _QUARTERS // (1 if card.is_exclusive else jobs_per_gpu)
-            offers.append(_Offer(node, device, free, needed, claim))
+            offers.append(_Offer(node, device, free, needed, reservation))
     return sorted(offers, key=lambda offer: -len(offer.free))
 
 

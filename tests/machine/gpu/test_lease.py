@@ -193,7 +193,11 @@ def test_small_jobs_do_not_overtake_a_large_one_for_ever(hold):
     assert said(large).startswith("waiting")
     later = hold(devices="0", options="--jobs-per-gpu 2")
     assert said(later).startswith("waiting")
+    large.send_signal(signal.SIGSTOP)  # so that the later job finds the free quarters first
     small.terminate()
+    small.wait()
+    time.sleep(1.5)
+    large.send_signal(signal.SIGCONT)
     assert said(large) == "GPU 0"
     assert later.poll() is None, "it has not had its turn yet"
 
