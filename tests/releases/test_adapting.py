@@ -12,7 +12,7 @@ from cocon.inference.in_memory import write_losslessly
 from cocon.inference.saved_model.config import read_config
 from cocon.inference.saved_model.load import Model
 from tests.inference.project import cocon
-from tests.releases.archives import oldest_and_newest, unpacked
+from tests.releases.archives import unpacked
 from tests.releases.test_answers import cocon as in_folder
 from tests.tables import read_csv
 
@@ -31,9 +31,7 @@ def write_negatives(source: str) -> None:
         write_losslessly(negative, np.array(frames), capture.get(cv2.CAP_PROP_FPS))
 
 
-@pytest.mark.parametrize(
-    "release", oldest_and_newest(["0.5.0", "0.13.0", "0.15.0", "0.17.0", "0.19.0", "0.20.0"])
-)
+@pytest.mark.parametrize("release", ["0.5.0", "0.13.0", "0.15.0", "0.17.0", "0.19.0", "0.20.0"])
 @pytest.mark.thorough
 def test_a_model_of_clips_learns_the_labels_of_another_camera(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -48,7 +46,7 @@ def test_a_model_of_clips_learns_the_labels_of_another_camera(
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("release", [pytest.param("0.7.0", marks=pytest.mark.thorough), "0.12.0"])
+@pytest.mark.parametrize("release", ["0.7.0", "0.12.0"])
 def test_a_model_of_recordings_is_centred_on_another_camera_and_not_on_its_own(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

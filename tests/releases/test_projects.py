@@ -321,7 +321,7 @@ WITH_SOUND_SHARDS = [release for release in RELEASES if release != "0.4.0"]
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("release", oldest_and_newest(WITH_SOUND_SHARDS))
+@pytest.mark.parametrize("release", WITH_SOUND_SHARDS)
 def test_a_new_video_is_extracted_like_its_neighbours(
     project: Callable[[str], Project], release: str
 ) -> None:

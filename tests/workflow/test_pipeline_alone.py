@@ -56,6 +56,11 @@ def test_the_deleted_parts_are_out_of_reach(copy: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
+def test_the_demo_is_planned(copy: Path, tmp_path: Path) -> None:
+    assert "pretrain_stage" in cocon(copy, tmp_path, "run", "eval_demo", "--dry-run")
+
+
+@pytest.mark.thorough
 def test_hmdb51_from_archives_to_the_report(copy: Path, tmp_path: Path) -> None:
     for name, content in zip(HMDB51["from_archives"], archives(tmp_path), strict=True):
         (tmp_path / name).write_bytes(content)

@@ -151,7 +151,7 @@ def test_one_split_more(each: Workflow) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("use_unlabelled", [pytest.param(False, marks=pytest.mark.thorough), True])
+@pytest.mark.parametrize("use_unlabelled", [False, True])
 def test_a_second_split_evaluates_the_first_again_but_keeps_its_encoders(
     tmp_path: Path, use_unlabelled: bool
 ) -> None:

@@ -197,9 +197,7 @@ def working_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[
 
 
 @pytest.mark.usefixtures("working_folder")
-@pytest.mark.parametrize(
-    "seed", [0, 1, 2, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in range(3, 30))]
-)
+@pytest.mark.parametrize("seed", range(30))
 @pytest.mark.thorough
 def test_random_changes_and_stops(seed: int, paired_model: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     archive = Archive(paired_model, seed, monkeypatch)
