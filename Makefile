@@ -321,10 +321,12 @@ conda-environments: .venv-conda/cocon.txt .venv-conda/weights.txt
 	@$(LOCK)/python $(PIP_INSTALL) uv==0.13.9
 	@touch $@
 
+# The pip that comes with Python 3.11 takes five times as long to choose the packages.
 .venv/bin/python .venv-backends/bin/python .venv-docs/bin/python .venv-lock/bin/python:
 	@$(PYTHON) -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' \
 		|| { echo "Python 3.11 to 3.14 is needed; try: make $(MAKECMDGOALS) PYTHON=python3.11"; exit 1; }
 	@$(PYTHON) -m venv $(firstword $(subst /, ,$@))
+	@$@ $(PIP_INSTALL) pip==26.3.1
 
 ## clean: deletes the data and the results of the demos, and nothing else
 clean:

@@ -9,7 +9,7 @@ trap 'jobs -p | xargs -r kill; tail -n 30 "$logs"/*.log 2> /dev/null; rm -rf "$l
 export OMP_NUM_THREADS=1 PYTEST_TIMEOUT=1500
 
 # check NICENESS TARGET...: makes one target after the other, even if one fails.
-# The output of each is printed in one piece when it ends.
+# The output of each is printed in one piece when it ends. The status is that of the last target.
 check() {
     local niceness=$1 target log result wall user system
     local TIMEFORMAT='%0R %0U %0S'
@@ -22,10 +22,7 @@ check() {
         rm "$log"
         printf '%s %5d s %5d CPU s  make %s\n' "$result" "$wall" $((user + system)) "$target" >> "$logs/summary"
     done
-}
-
-all_passed() {
-    ! grep -q FAILED "$logs/summary"
+    [ "$result" = passed ]
 }
 
 # Waits for the targets in the background, lists all, and ends the script.
@@ -33,6 +30,6 @@ finish() {
     wait
     echo
     awk -v wall="$SECONDS" '{ print; cpu += $4 } END { printf "in all %5d s %5d CPU s\n", wall, cpu }' "$logs/summary"
-    all_passed
+    ! grep -q FAILED "$logs/summary"
     exit
 }
