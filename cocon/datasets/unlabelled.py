@@ -51,7 +51,7 @@ def why_no_accuracy(settings: Dataset, videos: Sequence[Video]) -> str:
     if not tested:
         reason = "there are no test videos"
     elif mostly_unlabelled and tested < FEWEST_TESTED:
-        reason = f"it needs {FEWEST_TESTED} test videos, not {tested}"
+        reason = f"it needs {FEWEST_TESTED} test videos, not {tested}, or labels for half of all videos"
     elif len({video.label for video in videos if TEST in video.splits.values()} - {""}) < 2:
         reason = "all test videos belong to one class"
     else:

@@ -320,6 +320,8 @@ def in_words(key: str, then: Any, now: Any, rows: str) -> str:
         return "other training videos or labels"
     if key == PLUGIN_LOSS:
         return "a term of its loss was edited"
+    if key == "metrics":
+        return "it has other rows"
     if key == "flips":
         return f"the flips were turned {'on' if now else 'off'}"
     if key.startswith("frames."):

@@ -68,7 +68,7 @@ def test_nobody_is_told_to_delete_a_table(tmp_path: Path, table: str, keys: dict
         (0, 4, "there are no test videos"),
         (1, 4, "all test videos belong to one class"),
         (2, 4, ""),
-        (FEWEST_TESTED - 1, 50, "it needs 20 test videos, not 19"),
+        (FEWEST_TESTED - 1, 50, "it needs 20 test videos, not 19, or labels for half of all videos"),
         (FEWEST_TESTED, 50, ""),
     ],
 )

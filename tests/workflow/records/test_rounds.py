@@ -57,7 +57,7 @@ def test_labels_come_in_rounds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     learned = [str(number) for number in range(12) if str(number) not in read_set_aside(RESULTS)]
     rows = [f"{learned[0]}.mp4,,,a,", f"{learned[1]}.mp4,,,b,", f"{tested}.mp4,,,a,test"]
     Path("first.csv").write_text("\n".join(["video,start,end,label,split", *rows]))
-    sentence = "There is no accuracy yet: it needs 20 test videos, not 1."
+    sentence = "There is no accuracy yet: it needs 20 test videos, not 1, or labels for half of all videos."
     assert sentence in run("--table", "first.csv")
     page = (RESULTS / "report.html").read_text()
     assert sentence in page
