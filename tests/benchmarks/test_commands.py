@@ -13,6 +13,8 @@ from cocon.features.clips.table import read_features
 from tests import warm
 from tests.conftest import REPOSITORY
 
+pytestmark = pytest.mark.thorough
+
 
 def smoke(name: str, *options: str) -> dict[str, Any]:
     """The last line of a benchmark."""
@@ -34,7 +36,6 @@ def test_decode_reports_its_worst_ratio_and_hides_less_damage() -> None:
     assert ours["files_with_wrong_frames_unreported"] < theirs["files_with_wrong_frames_unreported"]
 
 
-@pytest.mark.thorough
 def test_flow_compares_methods_that_find_the_same_flow() -> None:
     found = smoke("flow")
     methods = found["rendered_320x240"]
@@ -65,27 +66,23 @@ def test_a_worker_is_compared_with_the_bare_decoding() -> None:
     assert found["ratio"] == pytest.approx(found["decoding"] / found["worker"], abs=0.001)
 
 
-@pytest.mark.thorough
 def test_gradient_caching_needs_less_memory_than_one_batch_of_all_views() -> None:
     found = smoke("global_batch")
     assert found["stage2"]["memory"] < 1
     assert found["ratio"] == pytest.approx(1 / found["stage2"]["time"], abs=0.001)
 
 
-@pytest.mark.thorough
 def test_the_schedule_has_the_work_that_its_estimate_counts() -> None:
     run = smoke("schedule", "--gpus", "1", "--shards", "1", "--seconds", "0.1")["runs"]["1"]
     assert run["chain"] < run["GPU work"] == pytest.approx(run["estimate"], rel=0.1)
 
 
-@pytest.mark.thorough
 def test_scaling_finds_no_rule_that_takes_more_memory_than_it_asks_for() -> None:
     costs = smoke("scaling", "--clips", "24", "48", "--classes", "2", "--width", "300")["costs"]["48"]
     for rule in ("extract_in_one_pass", "pretrain_stage2", "features", "ensemble", "audit", "model", "page"):
         assert 0 < costs[rule]["peak_mb"] < costs[rule]["asked_mb"], rule
 
 
-@pytest.mark.thorough
 def test_scaling_repeats_the_jobs_on_more_clips_than_it_extracts(tmp_path: Path) -> None:
     options = ["--stored", "90", "--classes", "3", "--width", "300", "--keep", str(tmp_path)]
     costs = smoke("scaling", *options)["costs"]["90"]

@@ -7,8 +7,9 @@ import pytest
 from benchmarks.figures import main, measure
 from tests.simulated_clips import CASES
 
+pytestmark = pytest.mark.thorough
 
-@pytest.mark.thorough
+
 @pytest.mark.parametrize("name", ["2, one rare", "5, two clips", "5, two labels"])
 def test_figures_are_near_the_truth(name: str) -> None:
     figures = measure(CASES[name], range(16))

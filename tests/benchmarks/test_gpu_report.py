@@ -28,6 +28,7 @@ def pictures(count: int) -> tvl1.Pictures:
     return [picture[:40, :60] for picture in tvl1.rendered(count)]
 
 
+@pytest.mark.thorough
 def test_the_same_flow_agrees_and_another_does_not():
     right = Tvl1OnGpu(SCHEME, torch.device("cpu"), batched.refine)
     row = tvl1.compared(pictures(3), SCHEME, right)

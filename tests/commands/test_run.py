@@ -98,6 +98,7 @@ def test_a_folder_that_is_evaluated_on_validation_videos(clips: Path) -> None:
 
 @pytest.mark.parametrize("gpus", [0, 1])
 @pytest.mark.parametrize("count", [4, 100])
+@pytest.mark.thorough
 def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
     clips: Path, count: int, gpus: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -202,6 +203,7 @@ def test_a_dry_run_ends_with_the_sentence_of_its_error(clips: Path) -> None:
     assert not re.search("Traceback|Exception", output)
 
 
+@pytest.mark.thorough
 def test_a_dry_run_gives_single_jobs_and_their_reasons_only_when_verbose(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     described(clips)
@@ -251,6 +253,7 @@ def test_deleted_settings_are_written_again_with_the_published_models(clips: Pat
     assert section.published_models[:2] == ("xclip", "mobilenet")
 
 
+@pytest.mark.thorough
 def test_without_a_network_one_option_goes_without_published_models(
     clips: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -264,6 +267,7 @@ def test_without_a_network_one_option_goes_without_published_models(
     assert "published_models: []" in Path("my_clips.yaml").read_text()
 
 
+@pytest.mark.thorough
 def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     described(clips)
@@ -283,6 +287,7 @@ def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
 
 
 @pytest.mark.parametrize("options", [["-n"], []])
+@pytest.mark.thorough
 def test_a_warning_about_the_lists_is_shown_once(clips: Path, options: list[str]) -> None:
     official_lists(Path(), "data/{}/lists")
     Path("config.yaml").write_text(yaml.safe_dump(shipped_with_few_shards()))

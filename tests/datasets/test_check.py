@@ -241,6 +241,7 @@ def test_without_decoding_only_the_folder_is_looked_at(check: Check) -> None:
     assert {row["frames"] + row["checksum"] for row in rows().values()} == {""}
 
 
+@pytest.mark.thorough
 def test_several_processes_go_on_after_a_killed_check_and_find_the_same(check: Check) -> None:
     check()
     expected, memory = rows(), Path("out/mine/.checked.jsonl")

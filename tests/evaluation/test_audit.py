@@ -149,6 +149,7 @@ def test_wrong_labels_are_found_and_more_labels_help(method: str) -> None:
         assert not curve, "the paper's ensemble is no ridge regression"
 
 
+@pytest.mark.thorough
 def test_the_report_shows_disputed_labels_and_frozen_views(capsys: pytest.CaptureFixture[str]) -> None:
     clips = {f"{n}": ("ab"[n % 2], "train" if n < 30 else "test", scene(n, n, 4)) for n in range(36)}
     clips["0"] = ("b", *clips["0"][1:])

@@ -220,6 +220,7 @@ def test_ten_crops_are_mirrored_only_if_the_training_was(
     assert sum(sizes[1:]) == passes * sizes[0]
 
 
+@pytest.mark.thorough
 def test_the_validation_curve_changes_no_weight_and_ends_at_the_result(striped: Path) -> None:
     plain = _job(striped, epochs=22, folder="plain")
     validated = replace(_job(striped, epochs=22), validation_role="test")

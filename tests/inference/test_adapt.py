@@ -177,6 +177,7 @@ def test_a_bundle_stays_a_bundle_and_an_adapted_model_becomes_one(capfd: Capture
     assert labels_by("shipped.old") == CLASSES
 
 
+@pytest.mark.thorough
 def test_a_bundle_that_was_adapted_to_other_footage_is_kept() -> None:
     shutil.copytree("ward", "hall")
     for footage in ("ward", "ward", "hall"):

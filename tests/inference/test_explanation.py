@@ -122,6 +122,7 @@ def test_a_stopped_command_resumes(folder: Path, monkeypatch: pytest.MonkeyPatch
     assert len(Path("labels.csv").read_text().splitlines()) == 3
 
 
+@pytest.mark.thorough
 def test_the_command_writes_the_page_and_the_usual_table(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -121,6 +121,7 @@ def test_a_model_that_reads_more_than_video_is_refused(model: Model, monkeypatch
         window_settings(Predictor.of_model(model))
 
 
+@pytest.mark.thorough
 def test_a_model_of_recordings_answers_for_the_end_of_a_window(tmp_path: Path) -> None:
     project = unpacked("0.9.0", tmp_path)
     with Model(project / "results/rec") as model, open_video(project / "rec/arena_1.mp4") as video:

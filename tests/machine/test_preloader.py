@@ -134,6 +134,7 @@ def test_snakemakes_benchmark_has_the_figures_of_the_job(
     assert (row["max_vms"], row["max_uss"], row["max_pss"]) == ("-", "-", "-")
 
 
+@pytest.mark.thorough
 def test_the_memory_of_a_job_includes_its_workers(job: Path) -> None:
     work = "kept = b'x' * 100 * 2**20; time.sleep(3)"
     output(job, f"worker = os.fork(); {work}; worker and os.wait()")

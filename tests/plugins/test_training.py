@@ -72,6 +72,7 @@ def test_two_processes_train_as_one_that_caches_gradients(together: Job, tmp_pat
             assert two[key] == pytest.approx(one[key], rel=2e-3, abs=1e-4), key
 
 
+@pytest.mark.thorough
 def test_two_processes_give_the_weights_of_gradient_caching(together: Job, tmp_path: Path) -> None:
     """test_plain_loop.py compares those with plain PyTorch."""
     plugins.load(RESEARCH_PARTS)
@@ -83,6 +84,7 @@ def test_two_processes_give_the_weights_of_gradient_caching(together: Job, tmp_p
     assert_close_encoders(cached.output, tmp_path / "two")
 
 
+@pytest.mark.thorough
 def test_byol_on_two_processes_has_the_losses_of_one(together: Job, tmp_path: Path) -> None:
     plugins.load(BYOL)
     settings = AS_ONE | {"network": CONVNET, "stage1": {"epochs": 1}}
@@ -93,6 +95,7 @@ def test_byol_on_two_processes_has_the_losses_of_one(together: Job, tmp_path: Pa
 
 
 @pytest.mark.parametrize(("preset", "stop"), [("byol", 4), ("masked", 3)])  # 3 ends an epoch
+@pytest.mark.thorough
 def test_the_examples_resume_exactly_and_save_only_encoders(together: Job, preset: str, stop: int) -> None:
     plugins.load(BYOL, MASKED)
     job = together(

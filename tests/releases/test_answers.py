@@ -159,6 +159,7 @@ def test_a_program_that_annotates_recordings_prints_the_same(release: str, tmp_p
     assert json.loads(printed) == json.loads((folder / "used.json").read_text())
 
 
+@pytest.mark.thorough
 def test_a_program_that_loads_a_model_prints_the_same(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -175,7 +175,14 @@ PROJECTS = [
 ]
 
 
-@pytest.mark.parametrize(("release", "command", "rules"), oldest_and_newest(PROJECTS))
+@pytest.mark.parametrize(
+    ("release", "command", "rules"),
+    [
+        PROJECTS[0],
+        *(pytest.param(*case, marks=pytest.mark.thorough) for case in PROJECTS[1:-1]),
+        PROJECTS[-1],
+    ],
+)
 def test_an_upgrade_plans_only_what_a_fault_has_touched(
     project: Callable[[str], Project],
     release: str,
@@ -209,6 +216,7 @@ def runs_to_the_end(case: tuple[str, str, str]) -> object:
 
 
 @pytest.mark.parametrize(("release", "command"), [runs_to_the_end(case) for case in PROJECTS])
+@pytest.mark.thorough
 def test_a_project_runs_to_its_end_and_then_accepts_one_more_video(
     project: Callable[[str], Project], release: str, command: str
 ) -> None:
@@ -375,6 +383,7 @@ def test_a_classifier_that_one_job_trained_and_tested_is_only_tested_again(
     assert finished.plan("eval_clips")["finetune"] == 1
 
 
+@pytest.mark.thorough
 def test_a_followed_table_remembers_the_row_of_a_clip_that_has_left(
     project: Callable[[str], Project],
 ) -> None:
@@ -397,6 +406,7 @@ def test_a_copy_stays_finished_and_its_videos_keep_their_times(project: Callable
     assert {video: video.stat().st_mtime_ns for video in times} == times
 
 
+@pytest.mark.thorough
 def test_results_that_were_copied_without_their_videos_hinder_no_other_target(
     project: Callable[[str], Project],
 ) -> None:

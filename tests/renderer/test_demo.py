@@ -175,6 +175,7 @@ def test_truth_survives_the_disk(clips, tmp_path):
         assert tuple(stored["size"]) == truth.mask.shape[1:]
 
 
+@pytest.mark.thorough
 def test_interrupted_render_is_resumed_and_nothing_half_done_is_seen(tmp_path, monkeypatch):
     chosen = settings(tmp_path / "demo", frames=3, size=32)
     make, made, limit = dataset._render_clip, [], 7

@@ -30,6 +30,7 @@ def compute_features(view: str, folder: str, *options: str) -> bytes:
 
 
 @pytest.mark.usefixtures("cached_mobilenet")
+@pytest.mark.thorough
 def test_each_key_frame_passes_the_network_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("student.onnx").write_bytes(Student(Head(heatmaps=2)).as_onnx())

@@ -176,6 +176,7 @@ def test_a_collapse_is_not_named_before_the_warmup_is_over(
     assert warning.startswith("after epoch 2 of 3, the features of rgb have collapsed")
 
 
+@pytest.mark.thorough
 def test_sync_alone_is_named_in_the_epoch_of_its_collapse(
     together: Job, dataset: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -67,6 +67,7 @@ print(first, faults())
 
 
 @pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="acts on glibc only")
+@pytest.mark.thorough
 def test_kept_memory_is_not_cleared_again() -> None:
     """The kernel hands pages out one by one, as faults; what malloc has kept needs none."""
     done = subprocess.run([sys.executable, "-c", COUNT_FAULTS], capture_output=True, text=True, check=True)

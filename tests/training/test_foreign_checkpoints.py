@@ -156,6 +156,7 @@ def test_an_encoder_gets_its_size_and_its_frames() -> None:
     assert clip_for(encoder.network, Clip()) == Clip()
 
 
+@pytest.mark.thorough
 def test_missing_statistics_come_from_videos_that_no_split_tests(dataset: Path, tmp_path: Path) -> None:
     videos = [
         replace(video, splits=video.splits | {"2": "test" if video.group < "p6" else "train"})

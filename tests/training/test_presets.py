@@ -52,6 +52,7 @@ def test_resumed_is_the_same_as_uninterrupted(together: Job, preset: str) -> Non
     assert all(f"validation/{preset}/rgb" in row for row in rows)
 
 
+@pytest.mark.thorough
 def test_coclr_asks_other_views_after_the_epochs_of_stage_1(together: Job) -> None:
     """Until then the number of neighbours changes nothing."""
     few, many = (
@@ -83,6 +84,7 @@ def test_every_video_is_seen_with_two_clips(together: Job, monkeypatch: pytest.M
     assert not any(torch.equal(first, second) for x in clips for first, second in x.unflatten(0, (-1, 2)))
 
 
+@pytest.mark.thorough
 def test_steps_are_whole_epochs_also_for_the_start_of_mining(together: Job) -> None:
     """Four steps an epoch; stage 1 has three epochs, after which views find positives."""
     by_epochs = together("coclr", "epochs")

@@ -192,6 +192,7 @@ def test_the_probe_changes_nothing_else(job: Job, labelled: Job) -> None:
     assert without(MEASURED | probed, rows) == without(MEASURED, plain)
 
 
+@pytest.mark.thorough
 def test_the_starting_point_is_measured_once(labelled: Job) -> None:
     """Stopped after the first step, and in a later epoch."""
     rows = assert_resumes(labelled(probe_every=3, probe_videos=12), 1, 5)

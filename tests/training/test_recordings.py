@@ -73,6 +73,7 @@ def test_a_stopped_training_ends_as_an_uninterrupted_one(folder: Path) -> None:
     assert last["chance/cmc/tracks.dynamic-tracks.static"] < 3, "among all 24 blocks it would be 3.18"
 
 
+@pytest.mark.thorough
 def test_two_processes_compute_what_one_does(folder: Path) -> None:
     code = f"from tests.training.test_recordings import *; train_on_global_batch({str(folder)!r}, 'two')"
     environment = os.environ | {

@@ -43,6 +43,7 @@ def test_a_light_video_is_stored_as_without(tmp_path, write_video, moving):
         np.testing.assert_array_equal(one.read("a", range(4)), other.read("a", range(4)))
 
 
+@pytest.mark.thorough
 def test_a_dark_video_is_amplified_in_its_shard_and_for_an_exported_encoder(tmp_path, write_video, moving):
     video = write_video(tmp_path / "a.mp4", [frame // 8 for frame in moving(4)])
     assert views(video, tmp_path)[0].read("a", [0]).mean() < 20

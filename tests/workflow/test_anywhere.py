@@ -32,6 +32,8 @@ from tests.tiny import RECIPE, own_videos
 from tests.training.small import read_log
 from tests.workflow import test_observed
 
+pytestmark = pytest.mark.thorough
+
 #: what a wheel is made of
 SOURCES = ("cocon", "view_extractors", "config", "workflow", "profiles")
 FILES = ("pyproject.toml", "README.md", "LICENSE", "Snakefile", "config.yaml")
@@ -125,7 +127,6 @@ def render(folder: Path) -> None:
 
 
 @pytest.mark.e2e
-@pytest.mark.thorough
 def test_the_example_of_own_parts_from_an_ablation_to_a_prediction(
     repository: Path, installed: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -210,7 +211,6 @@ def read_rows(table: str) -> list[dict[str, str]]:
     ],
     ids=["camera_and_sensor", "no_video", "training_view"],
 )
-@pytest.mark.thorough
 def test_clips_with_observed_views(
     folder: str, options: str, needed: str, views: set[str], forked: Path, tmp_path: Path
 ) -> None:
@@ -274,7 +274,6 @@ def mark_excerpts(starts: list[int], count: int) -> None:
 
 @pytest.mark.e2e
 @pytest.mark.parametrize("kind", ["videos", "tracks"])
-@pytest.mark.thorough
 def test_from_no_labels_over_motifs_to_a_model_of_marked_excerpts(
     kind: str, forked: Path, programs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -320,7 +319,6 @@ def test_from_no_labels_over_motifs_to_a_model_of_marked_excerpts(
     assert seconds_by_class()["shake"] == pytest.approx(15, abs=3)
 
 
-@pytest.mark.thorough
 def test_the_small_installation_draws_a_timeline_and_says_how_to_train(
     programs: Path, tmp_path: Path
 ) -> None:

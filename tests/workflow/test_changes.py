@@ -353,6 +353,7 @@ def test_keys_plan_their_stage_and_what_follows(project: Finished, keys: dict[st
     assert project.after(keys) == EXPECTED[next(iter(keys))]
 
 
+@pytest.mark.thorough
 def test_each_key_by_itself_changes_a_result(project: Finished, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(project.folder)
     usual = depends(DOCUMENT)
@@ -454,6 +455,7 @@ ADDED, RELABELLED = "a99,a,train", "a0,b,train"
         pytest.param(ROWS[::-1], NOTHING, id="reordered"),
     ],
 )
+@pytest.mark.thorough
 def test_a_change_of_the_table(project: Finished, rows: list[str], plan: dict[str, int]) -> None:
     write_table(project.folder, rows)
     assert project.plan(TARGET) == plan
@@ -498,6 +500,7 @@ def test_an_extraction_that_is_forced_trains_again(project: Finished) -> None:
     assert project.plan("pretrain_mine", "--forcerun", "extract_persons")["pretrain_stage1"] == 2
 
 
+@pytest.mark.thorough
 def test_videos_that_moved_to_another_folder_are_the_same(project: Finished) -> None:
     shutil.copytree(project.folder / "videos", project.folder / "elsewhere", copy_function=shutil.copy2)
     assert project.after({"datasets.mine.videos": "elsewhere"}) == NOTHING
@@ -533,6 +536,7 @@ def test_the_plan_names_the_files_that_changed(copied: Finished) -> None:
     assert f"changed: files of mine: {named}" in said
 
 
+@pytest.mark.thorough
 def test_a_training_names_what_it_runs_again_for(copied: Finished) -> None:
     copied.run("--touch", "--force", "results/mine/pretrain/stage1/rgb.safetensors")
     save_file({}, copied.folder / "results/mine/pretrain/stage1/flow.safetensors")

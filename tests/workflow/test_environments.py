@@ -93,6 +93,7 @@ def test_one_pass_has_one_interpreter(configured, backends, named):
 
 
 @pytest.mark.parametrize("inherited", ["", "/opt/modules/h5py:/opt/modules/torch"])
+@pytest.mark.thorough
 def test_the_other_python_finds_the_project(
     configured, tmp_path: Path, repository: Path, monkeypatch, inherited: str
 ):
@@ -196,6 +197,7 @@ def test_an_environment_without_cuda_is_deleted_and_created_for_the_gpu(
     assert torch_created_for("cuda").name == f"pytorch-2.10.0-{cuda}.json"
 
 
+@pytest.mark.thorough
 def test_the_check_of_a_backend_repeats_no_finished_shard(configured):
     configured({"mask": "detectron2", "pose": "mmpose"}).finish("extract_mine")
     workflow = configured({"mask": "detectron2", "pose": "detectron2"})
@@ -280,6 +282,7 @@ def test_every_rule_has_the_image(configured, apptainer: Path):
 @pytest.mark.parametrize(
     ("image", "options"), [("cocon.sif", []), ("cocon.sif", ["--sdm", "conda"]), ("", ["--sdm", "apptainer"])]
 )
+@pytest.mark.thorough
 def test_without_the_option_or_the_key_jobs_run_outside(configured, conda, apptainer: Path, image, options):
     workflow = configured({}, container=image)
     workflow.run("results/mine/manifest.csv", *options)

@@ -167,6 +167,7 @@ def test_a_file_is_followed_into_a_subfolder(project: Workflow):
     assert "`--configfile settings/long.yaml flow.yaml cheap.yaml`" in project.fail(*given("long.yaml"))
 
 
+@pytest.mark.thorough
 def test_touch_does_not_forget_a_file(project: Workflow):
     output = project.fail(*given("long.yaml"), "--touch")
     assert f"{STOP} long.yaml of an earlier run, and so would record other settings for" in output
@@ -225,6 +226,7 @@ def test_on_a_cluster_it_stops_before_any_submission(
     assert "sbatch" not in calls.read_text()
 
 
+@pytest.mark.thorough
 def test_an_edited_table_is_no_forgotten_setting_of_a_kept_run(project: Workflow):
     project.run("results/mine/manifest.csv", "--force", "--configfile", *FILES)
     kept = max(project.folder.glob("results/mine/runs/*/settings.yaml"))

@@ -21,6 +21,8 @@ from tests import warm
 from tests.tiny import RECIPE, own_videos
 from tests.workflow.conftest import Workflow, document_with, write_table
 
+pytestmark = pytest.mark.thorough
+
 TABLE = "results/mine/manifest.csv"
 PLUGIN = """
 from cocon import plugins
@@ -91,7 +93,6 @@ def test_only_a_run_that_makes_something_keeps_a_file_and_no_later_run_changes_i
     assert "a.mp4,x" in (first.parent / made.copies["table.csv"]).read_text()
 
 
-@pytest.mark.thorough
 def test_the_advised_command_leaves_results_outside_its_folder_alone(two_videos: Workflow) -> None:
     scratch = two_videos.folder / "scratch"
     two_videos.configure(document_with(results=str(scratch)))
@@ -103,7 +104,6 @@ def test_the_advised_command_leaves_results_outside_its_folder_alone(two_videos:
     assert (empty / TABLE).read_text() == (scratch / "mine/manifest.csv").read_text()
 
 
-@pytest.mark.thorough
 def test_a_split_that_grew_with_the_folder_comes_back(workflow: Workflow, tmp_path: Path) -> None:
     rows = [f"{number},{'xy'[number % 2]}" for number in range(16)]
     workflow.configure(document_with(mine={"auto_split": True, "use_unlabelled": True}))
@@ -164,7 +164,6 @@ def results_in(folder: Path) -> dict[str, bytes]:
     return {str(file.relative_to(folder)): file.read_bytes() for file in files}
 
 
-@pytest.mark.thorough
 @pytest.mark.e2e
 def test_the_file_gives_the_same_bytes_in_an_empty_folder(tmp_path: Path) -> None:
     workflow = Workflow(tmp_path / "project")

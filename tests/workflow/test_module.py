@@ -56,6 +56,7 @@ rule own:
 """
 
 
+@pytest.mark.thorough
 def test_a_rule_of_one_s_own_reruns_as_in_plain_snakemake(workflow: Workflow, repository: Path) -> None:
     datasets = {"mine": tiny.own_videos(workflow.folder)}
     workflow.configure({"views": ["rgb"], "datasets": datasets, "recipes": {"tiny": tiny.RECIPE}})

@@ -78,6 +78,7 @@ def test_each_command_before_the_download_and_after_it(fresh: Workflow) -> None:
 
 
 @pytest.mark.parametrize("options", ["--until index", "--omit-from extract initialise"])
+@pytest.mark.thorough
 def test_a_run_stops_at_a_stage_that_it_learns_of_by_the_download(fresh: Workflow, options: str) -> None:
     fresh.run("eval_hmdb51", *options.split())
     assert (fresh.folder / "results/hmdb51/manifest.csv").exists()

@@ -114,6 +114,7 @@ def test_what_is_odd_about_lists_and_tables_is_said_once(public) -> None:
     assert output.count("videos/ucf101: 4 videos; 2 folders are classes") == 1
 
 
+@pytest.mark.thorough
 def test_encoders_of_another_data_set(public) -> None:
     with_videos(public, with_keys(PUBLIC, {"hmdb51.pretrain_on": "ucf101"}))
     expected = whole_plan("hmdb51", 2, 3) | {"index": 1, "extract": 4 + 6, "extract_persons": 2 + 3}
@@ -182,6 +183,7 @@ def test_names_with_characters_of_snakemake(workflow, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("results", ["my results; touch seen", "it's $(touch seen) `touch seen`"])
+@pytest.mark.thorough
 def test_results_are_quoted(workflow, tmp_path: Path, results: str) -> None:
     demo = {"kind": "demo", "recipe": "r", "shards": 1, "train_subjects": 1, "test_subjects": 1, "takes": 1}
     workflow.configure({"results": results, "datasets": {"demo": demo}, "recipes": {"r": {}}})
@@ -245,6 +247,7 @@ datasets:
 """
 
 
+@pytest.mark.thorough
 def test_your_own_file_on_top_of_the_shipped_configuration(shipped, tmp_path: Path) -> None:
     write_table(tmp_path, [f"{c}{n},{c},{'test' if n == 15 else 'train'}" for c in "ab" for n in range(16)])
     mine = tmp_path / "mine.yaml"
@@ -294,6 +297,7 @@ def test_the_shipped_ablation_shares_the_encoders_and_renders_its_own_people_onc
     assert trained <= {video.id for video in videos if video.splits["1"] == "train"}
 
 
+@pytest.mark.thorough
 def test_exports(two_videos, tmp_path: Path) -> None:
     two_videos.configure(document_with(FEW_VIDEOS, views=["rgb", "flow"]))
     exported = TRAINED | {"export": 1, "export_mine": 1}
@@ -367,6 +371,7 @@ def test_the_results_of_an_ablation_lie_with_its_data_set(two_videos) -> None:
     assert "No rule to produce" in two_videos.fail("-n", "results/demo/ablation_a.csv")
 
 
+@pytest.mark.thorough
 def test_the_paper_s_table_is_one_plan(workflow) -> None:
     workflow.configure(shipped_with_few_shards())
     official_lists(workflow.folder, "data/{}/lists", takes=20)

@@ -71,6 +71,7 @@ def test_chosen_classes_do_not_replace_the_whole_data_set(project: Workflow, opt
         assert STOP not in project.run("-n", *command, "--config", "results=part")
 
 
+@pytest.mark.thorough
 def test_a_part_may_grow_but_not_shrink(project: Workflow):
     project.configure(with_keys(DOCUMENT, {"datasets.ucf.classes": ["Run"]}))
     kept = project.folder / "results/ucf/runs/then/settings.yaml"
@@ -84,6 +85,7 @@ def test_a_part_may_grow_but_not_shrink(project: Workflow):
         assert (STOP in project.run("-n", "pretrain_ucf")) == stops
 
 
+@pytest.mark.thorough
 def test_an_added_setting_replaces_hours_but_not_days(project: Workflow, monkeypatch: pytest.MonkeyPatch):
     took(project, 3)
     assert STOP not in project.run("-n", "pretrain_mine", *ADDED)
@@ -137,6 +139,7 @@ def test_an_edit_of_a_setting_or_of_ones_own_data_replaces_even_days(project: Wo
         assert "pretrain_stage2" in jobs_in(output)
 
 
+@pytest.mark.thorough
 def test_read_only_results_are_named(project: Workflow):
     (project.folder / "results/mine/pretrain/cocon/log.jsonl").chmod(0o444)
     command = project.command("pretrain_mine", *ADDED)

@@ -195,6 +195,7 @@ def test_forcing_is_exact_after_a_test_video_was_removed(project: Trained) -> No
     assert project.files() == before
 
 
+@pytest.mark.thorough
 def test_a_forced_extraction_does_not_copy_the_former_shard(project: Trained) -> None:
     project.run("results/mine/shards/rgb/00000.h5", "--force")
     assert "[20/20]" in (project.folder / "results/mine/logs/extract/rgb_00000.log").read_text()
@@ -249,6 +250,7 @@ def test_no_seed_is_added_to_one_of_other_code(project: Trained) -> None:
     assert (jobs_in(said)["pretrain_stage1"], jobs_in(said)["pretrain_stage2"]) == (2, 2)
 
 
+@pytest.mark.thorough
 def test_status_follows_a_run_and_nothing_is_to_be_done_after_cleaning(
     project: Trained, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -273,6 +275,7 @@ def test_status_follows_a_run_and_nothing_is_to_be_done_after_cleaning(
 
 
 @pytest.mark.parametrize(("signal", "state"), [("INT", "stopped"), ("KILL", "killed"), ("0", "failed")])
+@pytest.mark.thorough
 def test_status_says_how_a_run_has_ended(project: Trained, signal: str, state: str) -> None:
     assert project.interrupt("features", signal, "--forcerun", "features")
     run = read_runs(project.folder)[0]
@@ -309,6 +312,7 @@ def test_jobs_without_an_executor_is_a_local_run(project: Trained, monkeypatch: 
     assert project.files() == before
 
 
+@pytest.mark.thorough
 def test_a_run_keeps_others_from_its_own_data_set_only(project: Trained) -> None:
     project.configure(with_keys(DOCUMENT, {"datasets.other": MINE}))
     lock = hold(project.folder / ".snakemake/cocon.mine.lock", wait=False)
@@ -364,6 +368,7 @@ def test_given_encoders_are_evaluated_and_never_trained_over(project: Trained) -
     assert "only what it has" in said
 
 
+@pytest.mark.thorough
 def test_nothing_runs_after_a_shard_that_is_rebuilt_equal(project: Trained) -> None:
     shard = project.folder / STAGES["extract"][1]
     content = shard.read_bytes()

@@ -114,6 +114,7 @@ def test_the_turns_of_results() -> None:
     assert turn_of(config, {"dataset": "mine", "view": "rgb"}) is None
 
 
+@pytest.mark.thorough
 def test_jobs_that_exceed_the_machine_run_alone_after_a_warning(two_videos: Workflow) -> None:
     jobs = {"extract": {"memory_mb": 10**9, "max_failed_fraction": 1}}
     two_videos.configure(document_with(FEW_VIDEOS, {"shards": 2}, views=["rgb"], jobs=jobs))

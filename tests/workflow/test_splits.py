@@ -95,6 +95,7 @@ def test_every_split_has_encoders_of_its_own(tmp_path: Path) -> None:
     assert once == {"extract": 4, "index_for_pretraining": 1, **TRAINED, "pretrain_mine": 1}
 
 
+@pytest.mark.thorough
 def test_encoders_of_all_videos_are_trained_once(together: Workflow) -> None:
     folder = together.folder / "results" / "mine"
     assert not list(folder.glob("split*"))
@@ -139,12 +140,14 @@ def test_a_change_of_one_split(each: Workflow, rows: list[str], plan: dict[str, 
         (changed(0, label="b"), {"index": 3, **FINETUNED, **BOTH_JUDGED, **END}),
     ],
 )
+@pytest.mark.thorough
 def test_encoders_of_all_videos_do_not_depend_on_splits(
     together: Workflow, rows: list[str], plan: dict[str, int]
 ) -> None:
     assert after(together, rows) == plan
 
 
+@pytest.mark.thorough
 def test_one_split_more(each: Workflow) -> None:
     rows = [f"{row},{'train' if number % 2 else 'test'}" for number, row in enumerate(ROWS)]
     assert after(each, rows, f"{COLUMNS},split_3") == ONE_SPLIT

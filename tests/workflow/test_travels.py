@@ -42,6 +42,8 @@ from tests.workflow.conftest import (
     with_keys,
 )
 
+pytestmark = pytest.mark.thorough
+
 NUMBERS = st.integers(0, 1000)
 #: What a tool makes of a file's time, given that and a random number between 0 and 1.
 TIMES: dict[str, Callable[[float, float], float]] = {
@@ -260,7 +262,6 @@ class Travels(RuleBasedStateMachine):
             assert "pretrain_stage2" not in planned
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("kind", ["hmdb51", "mine"])
 def test_any_journey(kind: str, tmp_path: Path) -> None:
     finished = Travelling(tmp_path, kind)
@@ -277,7 +278,6 @@ def test_any_journey(kind: str, tmp_path: Path) -> None:
     run_state_machine_as_test(seed(0)(lambda: Travels(finished)), settings=options)
 
 
-@pytest.mark.thorough
 def test_copies_that_stop(tmp_path: Path) -> None:
     finished = Travelling(tmp_path, "mine")
     finished.start()
@@ -289,7 +289,6 @@ def test_copies_that_stop(tmp_path: Path) -> None:
     travels.teardown()
 
 
-@pytest.mark.thorough
 def test_a_journey_without_jobs(tmp_path: Path) -> None:
     """Its results are empty files, so that no job has to run."""
     finished = Travelling(tmp_path, "hmdb51")
@@ -318,7 +317,6 @@ def test_stored_frames_stand_in_although_the_ledger_is_cut_short(tmp_path: Path)
     assert jobs_in(said)["extract"] == 1  # of HMDB51
 
 
-@pytest.mark.thorough
 def test_a_purged_video_keeps_its_frames_and_gets_new_ones_when_it_is_back(tmp_path: Path) -> None:
     project = Travelling(tmp_path, "hmdb51")
     project.start()

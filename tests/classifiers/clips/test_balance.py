@@ -65,6 +65,7 @@ def test_a_rare_class_is_found_with_few_false_alarms(unlabelled: Sequence[int] |
     assert frequent > 0.93
 
 
+@pytest.mark.thorough
 def test_equally_many_labels_do_not_give_a_rare_class_half_of_the_unlabelled() -> None:
     (frequent, _), _ = recall_and_score((8, 8), (200, 10), noise=2)
     assert frequent > 0.88
@@ -73,16 +74,19 @@ def test_equally_many_labels_do_not_give_a_rare_class_half_of_the_unlabelled() -
 @pytest.mark.parametrize(
     ("sizes", "noise", "seeds"), [((120, 12), 4, 8), ((30, 30, 30, 30), 4, 5), ([5] * 200, 1.2, 1)]
 )
+@pytest.mark.thorough
 def test_the_mean_score_is_the_mean_recall(sizes: Sequence[int], noise: float, seeds: int) -> None:
     recall_C, score = recall_and_score(sizes, noise=noise, seeds=seeds)
     assert score == pytest.approx(recall_C.mean(), abs=0.06)
 
 
+@pytest.mark.thorough
 def test_pseudo_labels_do_not_make_a_weak_view_confident() -> None:
     recall_C, score = recall_and_score([3] * 8, 30, noise=6)
     assert score < recall_C.mean() + 0.1
 
 
+@pytest.mark.thorough
 def test_a_better_view_teaches_a_model_that_lacks_it() -> None:
     alone_C, _ = recall_and_score([2] * 5, 40, noise=4)
     taught_C, _ = recall_and_score([2] * 5, 40, noise=4, noise_of_teacher=1)

@@ -36,6 +36,7 @@ def tables(x: dict[str, np.ndarray]) -> dict[str, Features]:
 @pytest.mark.parametrize(
     ("heads", "least", "most"), [("none", 0, 0.8), ("cmc", 0.9, 1), ("cmc_sync", 0.9, 1)]
 )
+@pytest.mark.thorough
 def test_with_heads_two_labels_per_class_are_enough(x: dict, heads: str, least: float, most: float) -> None:
     labels = dict(zip(IDS[:LABELLED], LABELS.tolist(), strict=False))
     unlabelled = IDS[LABELLED:TRAINED]
@@ -56,6 +57,7 @@ def test_with_heads_two_labels_per_class_are_enough(x: dict, heads: str, least: 
     assert least <= np.mean(LABELS[nearest_N] == LABELS[TRAINED:]) <= most
 
 
+@pytest.mark.thorough
 def test_the_loss_and_the_seed_decide_the_heads_and_the_order_of_the_views_does_not(x: dict) -> None:
     z = {view: Scaler.fit(x_ND).unit(x_ND) for view, x_ND in x.items()}
     weight_DE = train_heads(z, "cmc_sync", 0)["vjepa2"]

@@ -102,6 +102,7 @@ def test_views_of_the_scene_count_less_while_labels_are_few() -> None:
 
 
 @pytest.mark.parametrize(("telling", "of_scene"), [("pose", "xclip"), ("dinov2", "pose")])
+@pytest.mark.thorough
 def test_views_that_know_only_the_scene_do_not_outvote_one_that_knows_the_class(
     telling: str, of_scene: str
 ) -> None:

@@ -152,6 +152,7 @@ def long_video(lab: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.mark.usefixtures("long_video")
 @pytest.mark.parametrize("command", [TIMELINES, EMBEDDINGS, EMBEDDINGS.replace("--per-window", "")])
+@pytest.mark.thorough
 def test_a_long_video_resumes_with_its_intact_chunks(command: str, monkeypatch: pytest.MonkeyPatch) -> None:
     starts = []
     of_videos = FeatureExtractor.of_videos

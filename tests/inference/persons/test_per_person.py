@@ -179,6 +179,7 @@ def test_the_detector_finds_two_rendered_persons(model: Model, tmp_path: Path) -
 
 
 @pytest.mark.usefixtures("among_tiles")
+@pytest.mark.thorough
 def test_class_names_label_the_persons_of_a_file_and_of_a_stream(project: Project) -> None:
     options = {"published_model": str(project.folder / "tiny"), "per_person": True}
     results = zero_shot("two.mov", ["red", "blue"], **options)

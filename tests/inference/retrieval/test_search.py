@@ -178,6 +178,7 @@ def test_a_file_of_embeddings(
     assert re.search("give the --encoder.*to search by text", capsys.readouterr().err, re.DOTALL)
 
 
+@pytest.mark.thorough
 def test_a_folder_is_searched_by_text_and_example_without_training(project: Project, tmp_path: Path) -> None:
     file, source = tmp_path / "index.h5", tiny_model(tmp_path / "tiny")
     options = "--published-models", f"{tiny_model(tmp_path / 'other', 'resnet')},{source}", "--threads", 1

@@ -17,6 +17,7 @@ from cocon.inference.saved_model.ingredients import Ingredients
 from tests.inference.project import Project, cocon
 
 
+@pytest.mark.thorough
 def test_the_model_has_the_views_and_the_costs_that_were_reported(
     project: Project, tmp_path: Path, capsys: pytest.CaptureFixture[str], caplog: pytest.LogCaptureFixture
 ) -> None:

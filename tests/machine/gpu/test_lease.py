@@ -62,6 +62,7 @@ def work(folder: Path, seconds: float, **options: object) -> subprocess.Popen:
     return lease(folder, sys.executable, "-c", JOB, str(folder / "notes"), str(seconds), **options)
 
 
+@pytest.mark.thorough
 def test_no_device_is_used_twice_at_a_time_and_none_is_idle(tmp_path):
     jobs = [work(tmp_path, 0.5) for _ in range(7)]
     assert [job.wait(60) for job in jobs] == [0] * 7
@@ -172,6 +173,7 @@ def test_no_job_waits_for_the_memory_of_a_desktop(tmp_path, hold):
     assert said(hold(devices="0", options="--gpu-mb 8000")) == "GPU 0"
 
 
+@pytest.mark.thorough
 def test_small_jobs_spread_over_the_cards_and_share_them(hold):
     started = [said(hold(devices="0,1", options=f"--jobs-per-gpu {jobs}")) for jobs in (4, 2, 4, 2, 2, 4)]
     assert started == ["GPU 0", "GPU 1", "GPU 0", "GPU 0", "GPU 1", "waiting for 1 of 2 GPUs"]

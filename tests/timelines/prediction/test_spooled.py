@@ -59,6 +59,7 @@ def test_sections_have_the_scores_of_the_whole(classifier, sampling, frames: int
         np.testing.assert_allclose(found, expected, atol=2e-3, rtol=0)
 
 
+@pytest.mark.thorough
 def test_features_are_not_held_in_memory(classifier: StepClassifier) -> None:
     def peak(hours: int) -> int:
         tracemalloc.start()

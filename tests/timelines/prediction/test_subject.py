@@ -31,6 +31,7 @@ def filmed(path: Path, event: Event, border: int = 0) -> Video:
 
 
 @pytest.mark.usefixtures("warm_python")
+@pytest.mark.thorough
 def test_a_distant_subject_is_stored_as_in_training(tmp_path: Path) -> None:
     def speed(shards: dict, video: str) -> float:
         return step_features("flow", shards["flow"], video, CLIP, lambda x: np.abs(x - 128.0)).mean()

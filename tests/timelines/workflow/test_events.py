@@ -151,6 +151,7 @@ def test_a_wall_is_background_and_gets_a_warning(
     assert "wall.mp4: it is unlike the training recordings (in rgb)" in caplog.text
 
 
+@pytest.mark.thorough
 def test_an_ablation_compares_frames_by_recordings(
     project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -205,6 +206,7 @@ def test_search_sees_unmarked_time(project: tuple[Path, str]) -> None:
     )
 
 
+@pytest.mark.thorough
 def test_the_first_search_by_text_extracts_what_it_needs(
     project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -243,6 +245,7 @@ def test_a_stopped_timeline_resumes_with_the_next_chunk(
     assert Path("resumed.csv").read_text() == Path("whole.csv").read_text() == Path("kept.csv").read_text()
 
 
+@pytest.mark.thorough
 def test_a_deleted_evaluation_is_made_again(
     project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -278,6 +281,7 @@ def test_a_timeline_is_corrected_in_elan_and_trains_again(
     assert [(row["view"], row["protocol"]) for row in rows] == [("rgb", "segmentation")]
 
 
+@pytest.mark.thorough
 def test_kept_features_give_way_to_other_settings_and_are_mended(
     project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

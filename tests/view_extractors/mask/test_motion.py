@@ -109,6 +109,7 @@ def test_the_mask_is_empty_when_nothing_moves_or_the_camera_does(wandering) -> N
 
 
 @pytest.mark.parametrize("keyframes", ["10", "1000"])
+@pytest.mark.thorough
 def test_a_range_in_which_the_animal_stays_has_the_scene_of_its_file(tmp_path: Path, keyframes: str) -> None:
     arena = Arena(70, seed=2, width=160, height=120, fps=5, only=[Event(0, 52, "groom")])
     pictures, truths = zip(*arena.frames(), strict=True)

@@ -137,6 +137,7 @@ def test_a_published_model_does_not_see_a_still_picture_again(tmp_path, monkeypa
 
 
 @pytest.mark.usefixtures("movenet_weights")
+@pytest.mark.thorough
 def test_a_person_who_lies_still_stays_without_the_networks(tmp_path, shared_data, monkeypatch):
     from cocon.video import decode
 

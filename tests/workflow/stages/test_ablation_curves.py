@@ -116,6 +116,7 @@ def test_trainings_and_swept_numbers_are_drawn(keys: dict[str, Any], figures: li
     assert ablations.figures_of(Config.model_validate(with_keys(DOCUMENT, keys)), "few") == figures
 
 
+@pytest.mark.thorough
 def test_of_trainings_that_are_there_only_the_figure_is_made(project: Workflow) -> None:
     """As when probe_every is set after the trainings."""
     project.configure(DOCUMENT)
