@@ -207,6 +207,21 @@ def test_an_upgrade_plans_only_what_a_fault_has_touched(
     assert "would stop" not in said
 
 
+@pytest.mark.thorough
+def test_read_only_results_of_a_former_release_are_finished_and_stay_as_they_are(
+    project: Callable[[str], Project],
+) -> None:
+    """They may belong to somebody else, so that the upgrade cannot be noted in them."""
+    finished = project("0.1.0")
+    results = finished.folder / "results"
+    paths = set(results.rglob("*"))
+    subprocess.run(["chmod", "-R", "a-w", results], check=True)
+    run = finished.run_without_privilege("eval_mine")
+    assert run.returncode == 0, run.stderr
+    assert "Nothing to be done" in run.stderr
+    assert set(results.rglob("*")) == paths
+
+
 def runs_to_the_end(case: tuple[str, str, str]) -> object:
     release, command, _ = case
     if "dinov2" in command:

@@ -145,6 +145,16 @@ class Workflow:
         assert result.returncode == status, output[-6000:]
         return output
 
+    def run_without_privilege(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        """A run of Snakemake that cannot write to read-only files, even if the tests run as root."""
+        command = self.command(*arguments)
+        if os.geteuid() == 0:  # root may write any file, and so would the server that forks our programs
+            if not shutil.which("setpriv"):
+                pytest.skip("it takes setpriv to give up the right of root to write every file")
+            unprivileged = ["setpriv", "--bounding-set", "-dac_override"]
+            command = [*unprivileged, sys.executable, "-m", "snakemake", *command[1:]]
+        return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=900)
+
     def plan(self, *arguments: str) -> dict[str, int]:
         """Number of jobs by rule in a dry run."""
         output = self.run("--dry-run", *arguments)

@@ -1,12 +1,9 @@
 """A run stops before it replaces a whole data set by a part, or days of work, unless that was asked for."""
 
 import json
-import os
 import re
 import shlex
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -142,18 +139,5 @@ def test_an_edit_of_a_setting_or_of_ones_own_data_replaces_even_days(project: Wo
 @pytest.mark.thorough
 def test_read_only_results_are_named(project: Workflow):
     (project.folder / "results/mine/pretrain/cocon/log.jsonl").chmod(0o444)
-    command = project.command("pretrain_mine", *ADDED)
-    if os.geteuid() == 0:  # root may write any file, and so would the server that forks our programs
-        if not shutil.which("setpriv"):
-            pytest.skip("it takes setpriv to give up the right of root to write every file")
-        command = [
-            "setpriv",
-            "--bounding-set",
-            "-dac_override",
-            sys.executable,
-            "-m",
-            "snakemake",
-            *command[1:],
-        ]
-    said = subprocess.run(command, cwd=project.folder, capture_output=True, text=True).stderr
+    said = project.run_without_privilege("pretrain_mine", *ADDED).stderr
     assert "would replace results/mine/pretrain/cocon/log.jsonl, which is read-only\n  hint: work on" in said
