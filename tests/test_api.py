@@ -125,6 +125,7 @@ def model() -> Iterator[cocon.VideoClassifier]:
 
 
 @pytest.mark.e2e
+@pytest.mark.thorough
 def test_labels_keep_their_type_and_every_input_its_row(
     model: cocon.VideoClassifier, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -152,6 +153,7 @@ def test_labels_keep_their_type_and_every_input_its_row(
 
 
 @pytest.mark.e2e
+@pytest.mark.thorough
 def test_a_pickle_holds_the_model(model: cocon.VideoClassifier) -> None:
     pickled = pickle.dumps(model)
     Path("run").rename("away")
@@ -166,6 +168,7 @@ def test_a_pickle_holds_the_model(model: cocon.VideoClassifier) -> None:
 @pytest.mark.e2e
 @pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 @pytest.mark.parametrize("loaded_by", ["parent", "child"])
+@pytest.mark.thorough
 def test_a_forked_process_predicts(model: cocon.VideoClassifier, loaded_by: str) -> None:
     """As a web server starts its workers."""
     assert model.predict("new").tolist() == [10, 9]  # the workers and the threads of torch are running
@@ -266,6 +269,7 @@ def test_mistakes_get_a_sentence() -> None:
     assert [path.name for path in Path("other").iterdir()] == ["results"]
 
 
+@pytest.mark.thorough
 def test_a_threshold_refuses_whole_videos(model: cocon.VideoClassifier) -> None:
     assert model.predict("new", threshold=0.5).tolist() == [10, 9]
     assert model.predict("new", threshold=1).tolist() == [None, None]

@@ -4,6 +4,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 from cocon.config.load import dump_settings
 from cocon.workflow.jobs import cli_options
 from tests.training.small import Job
@@ -26,6 +28,7 @@ print(json.dumps(list(sys.modules)))
 """
 
 
+@pytest.mark.thorough
 def test_a_training_on_videos_imports_no_reader_of_sensors_or_of_own_tables(together: Job) -> None:
     job = together("cocon", stage2={"epochs": 1, "batch_size": 4}, validation_fraction=0.2)
     options = cli_options(

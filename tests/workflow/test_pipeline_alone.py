@@ -14,7 +14,7 @@ from tests.tiny import HMDB51, RECIPE
 from tests.workflow.conftest import FEW_VIDEOS, MINE, with_keys
 from tests.workflow.test_hmdb51 import archives
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.thorough]
 
 
 @pytest.fixture(scope="module")
@@ -55,12 +55,10 @@ def test_the_deleted_parts_are_out_of_reach(copy: Path, tmp_path: Path) -> None:
     assert "lacks the code for your own data" in refusal
 
 
-@pytest.mark.thorough
 def test_the_demo_is_planned(copy: Path, tmp_path: Path) -> None:
     assert "pretrain_stage" in cocon(copy, tmp_path, "run", "eval_demo", "--dry-run")
 
 
-@pytest.mark.thorough
 def test_hmdb51_from_archives_to_the_report(copy: Path, tmp_path: Path) -> None:
     for name, content in zip(HMDB51["from_archives"], archives(tmp_path), strict=True):
         (tmp_path / name).write_bytes(content)
