@@ -36,7 +36,7 @@ def _overview() -> str:
         sections.append("\n".join([f"{heading}:", *lines]))
     steps = ", ".join(name for name, command in commands.items() if command.heading == WORKFLOW_STEPS)
     more = f"`cocon COMMAND --help` explains a command. {WORKFLOW_STEPS} are commands too: {steps}."
-    return "\n\n".join([*sections, more])
+    return "\n\n".join([*sections, more, "The manual is in docs/."])
 
 
 def build_parser(chosen: str | None) -> argparse.ArgumentParser:

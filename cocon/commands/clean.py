@@ -24,7 +24,7 @@ _CHEAP = [name for name, kind in KINDS.items() if kind.is_cheap]
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
-    about = f"delete these kinds of {', '.join(KINDS)}; without a name, {listed(_CHEAP, quoted=False)}"
+    about = f"what to delete: {', '.join(KINDS)}; without a name, {listed(_CHEAP, quoted=False)}"
     parser.add_argument("--delete", nargs="*", choices=KINDS, metavar="KIND", help=about)
     about = "the setting `results`, if you have changed it; default: %(default)s"
     parser.add_argument("--results", type=Path, default=Path("results"), metavar="FOLDER", help=about)

@@ -1,6 +1,6 @@
 """Draw a figure that fits the column of a paper, and print its caption.
 
-Words that are joined by / choose a panel, and a title may follow after a colon. With --logs, the figure
+Name a panel by its words, such as cocon/L_sync. A title may follow after a colon. With --logs, the figure
 shows whether trainings find videos of the same class.
 
 Examples:

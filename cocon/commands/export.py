@@ -1,7 +1,7 @@
 """Write encoders, their settings and a model card into one folder, which works without the training data.
 
-With --format, PyTorch runs them without CoCon, except for encoders of tracks, of sensors and of the key
-checkpoints. torchvision lacks the paper's 2D3D-ResNet, and its classifier is written as zeros.
+With --format, PyTorch runs them without CoCon, except for encoders of tracks, of sensors and of the setting
+`checkpoints`. torchvision lacks the paper's 2D3D-ResNet, and its classifier is written as zeros.
 
 Examples:
     cocon export --encoders pretrain/cocon/*.safetensors --output exported

@@ -1,6 +1,6 @@
 """Say whether the GPUs of this machine work, by comparing their results with the CPU's.
 
-The verdicts replace those in the cache. Put the output into a bug report.
+Later runs rely on this check. Put the output into a bug report.
 
 Examples:
     cocon gpu

@@ -40,7 +40,10 @@ def run(args: argparse.Namespace) -> None:
     """Print the status of each living run, or else of the newest."""
     runs = read_runs()
     if not runs and not args.json:
-        raise ConfigError("no run has started jobs in this folder", "go to the folder in which you start it")
+        raise ConfigError(
+            "this folder has no record of a run that started jobs",
+            "go to the folder in which you start it; earlier releases kept no such record",
+        )
     statuses = list(map(status_of, [run for run in runs if run.is_alive] or runs[:1]))
     if args.json:
         say(json.dumps(statuses, indent=1))

@@ -1,6 +1,6 @@
 """Write one table for a paper, whose rows are the methods of one or several ablations.
 
-Words that are joined by / choose rows and columns, and a title may follow after a colon.
+Name a row or a column by its words, such as linear/rgb. A title may follow after a colon.
 
 Examples:
     cocon table ablation_*.json --columns linear/ensemble --output table.tex

@@ -95,7 +95,7 @@ CORRECTIONS = (
     Correction("counts_seen_time", "its figures counted time that the encoders have seen", _counts_seen_time),
     Correction(
         "judges_classes_by_training",
-        "its figures of rare classes counted training clips",
+        "an earlier release also judged its classes by training clips",
         _judges_classes_by_training,
     ),
     Correction(

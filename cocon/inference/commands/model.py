@@ -1,8 +1,8 @@
-"""Copy a model with all networks that it runs, for use offline. The workflow also fits models by it.
+"""Copy a model with all networks that it runs, for use offline. The workflow also fits models with it.
 
 A bundle replaces an earlier one of the same dataset with mostly the same classes, and refuses the folder
-of any other model. An adapted bundle is kept as NAME.old, unless both were adapted to folders of one
-name.
+of any other model. A replaced bundle that was adapted is kept as NAME.old, unless the new one was adapted
+to a folder of the same name.
 
 Examples:
     cocon model --bundle results/videos/model --output shipped/
