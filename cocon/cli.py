@@ -32,7 +32,11 @@ def _overview() -> str:
     commands = all_commands()
     sections = [_ABOUT, _START]
     for heading in (DAILY_USE, STUDIES, DATA_AND_HARDWARE):
-        lines = [f"  {name:10}{each.summary}" for name, each in commands.items() if each.heading == heading]
+        lines = [
+            f"  {name:10}{command.summary}"
+            for name, command in commands.items()
+            if command.heading == heading
+        ]
         sections.append("\n".join([f"{heading}:", *lines]))
     steps = ", ".join(name for name, command in commands.items() if command.heading == WORKFLOW_STEPS)
     more = f"`cocon COMMAND --help` explains a command. {WORKFLOW_STEPS} are commands too: {steps}."

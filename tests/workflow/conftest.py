@@ -146,7 +146,7 @@ class Workflow:
         return output
 
     def run_without_privilege(self, *arguments: str) -> subprocess.CompletedProcess[str]:
-        """A run of Snakemake that cannot write to read-only files, even if the tests run as root."""
+        """Run Snakemake so that it cannot write to read-only files, even if the tests run as root."""
         command = self.command(*arguments)
         if os.geteuid() == 0:  # root may write any file, and so would the server that forks our programs
             if not shutil.which("setpriv"):

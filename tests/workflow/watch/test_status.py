@@ -142,6 +142,7 @@ def test_a_failed_job_has_its_last_words(
 
 def test_all_living_runs_are_shown_or_else_the_newest(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["status"]) == 2
+    assert "no record of a run" in capsys.readouterr().err
     for ages, shown in (((0, 0, 999), ["2", "1"]), ((999, 999, 999), ["3"])):
         for name, age in zip("123", ages, strict=True):
             journal([waiting("finetune")], name=name, age=age, command=name)
