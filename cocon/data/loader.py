@@ -5,6 +5,7 @@ Workers only read and decode; :mod:`cocon.data.transfer` has the way from there.
 
 import contextlib
 import functools
+import gc
 import itertools
 import logging
 import os
@@ -109,6 +110,7 @@ class Loader(Generic[ItemT]):
                 memory_NX.share_memory_()
         self._pin = pin and device.type == "cuda"
         self._buffers = Buffers(memory_NX, device)
+        self._must_start_workers = workers > 0
         self._loader: DataLoader[Any] = DataLoader(
             _Packing(dataset, memory_NX),
             batch_size=None,
@@ -131,7 +133,12 @@ class Loader(Generic[ItemT]):
             CoConError: errors of the data set, unchanged from a worker.
         """
         with workers_watched():
+            if self._must_start_workers:
+                # A fork would collect this garbage too, and CUDA aborts it if that frees a tensor of the GPU.
+                gc.collect()
             batches = iter(self._loader)
+            if self._loader.persistent_workers:
+                self._must_start_workers = False
             if self._pin:
                 self._buffers.pin()  # only now, since a fork need not inherit pinned memory
             for batch in batches:

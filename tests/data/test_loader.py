@@ -1,6 +1,8 @@
+import gc
 import multiprocessing
 import os
 import sys
+import weakref
 from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
@@ -47,6 +49,10 @@ class Items(Dataset[Any]):
 def fail(number: int) -> None:
     if number == 3:
         raise ShardError("video 3 is damaged", "extract it again")
+
+
+def collect_garbage(number: int) -> None:
+    gc.collect()
 
 
 def shared_memory(patch: pytest.MonkeyPatch, megabytes: int) -> None:
@@ -260,3 +266,20 @@ def test_workers_are_children_of_the_training(monkeypatch: pytest.MonkeyPatch) -
     default = multiprocessing.context._default_context
     monkeypatch.setattr(default, "_actual_context", multiprocessing.get_context("forkserver"))
     assert torch.cat(take_all(parent_process, BATCHES, 2)).tolist() == [os.getpid()] * 4
+
+
+@pytest.mark.parametrize(("once", "earlier_epochs"), [(False, 0), (True, 0), (True, 1)])
+def test_workers_free_nothing_of_their_parent(once: bool, earlier_epochs: int, tmp_path: Path) -> None:
+    """A fork that frees a tensor of the GPU aborts with "CUDA error: initialization error"."""
+    loader = Loader(Items(collect_garbage), BATCHES, workers=2, once=once)
+    for _ in range(earlier_epochs):
+        list(loader)
+    former_training = Mock()
+    former_training.itself = former_training
+    weakref.finalize(former_training, lambda: (tmp_path / str(os.getpid())).touch())
+    gc.collect()  # as an old object, it is hardly collected by chance
+    del former_training
+
+    list(loader)
+    gc.collect()
+    assert [file.name for file in tmp_path.iterdir()] == [str(os.getpid())]
