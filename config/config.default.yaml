@@ -135,7 +135,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     seed: 0  # seed of people, clothes, rooms and motion [integer]
     truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [integer ≥ 1]
     compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
-  ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
+  ucf101:  # UCF101 in any layout, and its official split lists.
     # as in datasets.demo: splits, finetune_splits, views, model_views, published_models, published_teachers, observed,
     # precomputed, based_on, shards_of, pretrain_on, encoders, checkpoints, start_from, evaluate_on, pretrain_split,
     # track_videos, card_accuracies
@@ -148,14 +148,14 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # figures beside it; empty: all [list, each text]
     classes: []
     kind: ucf101  # UCF101 (Soomro et al. 2012)
-    videos: data/ucf101/videos  # folder with <Class>/v_<Class>_gXX_cYY.avi [path]
+    videos: data/ucf101/videos  # folder with the videos or their frames anywhere below [path]
     lists: data/ucf101/lists  # folder with classInd.txt, trainlist01.txt, testlist01.txt, ... [path]
-  hmdb51:  # HMDB51 in videos/<class>/<name>.avi and its official split lists.
+  hmdb51:  # HMDB51 in any layout, and its official split lists.
     # as in datasets.ucf101: every key that is not given below
     recipe: my_recipe
     shards: 1
     kind: hmdb51  # HMDB51 (Kuehne et al. 2011)
-    videos: data/hmdb51/videos  # folder with <class>/<name>.avi [path]
+    videos: data/hmdb51/videos
     lists: data/hmdb51/lists  # folder with <class>_test_split1.txt, ... [path]
   kinetics400:  # Kinetics-400 in videos/<split>/<label>/<id>_<start>_<end>.mp4 and its csv lists.
     # as in datasets.ucf101: every key that is not given below

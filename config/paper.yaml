@@ -15,7 +15,7 @@ datasets:
     recipe: r18_128
     shards: 100
     splits: ["1", "2", "3"]
-    videos: data/ucf101/videos   # <Class>/v_<Class>_g01_c01.avi
+    videos: data/ucf101/videos   # v_<Class>_g01_c01.avi anywhere below, in any format
     lists: data/ucf101/lists     # classInd.txt, trainlist01.txt, testlist01.txt, ...
 
   hmdb51:
@@ -24,7 +24,7 @@ datasets:
     pretrain_on: ucf101          # as in the paper; without it the 3,570 training videos of split 1
     shards: 50
     splits: ["1", "2", "3"]
-    videos: data/hmdb51/videos   # <class>/<name>.avi
+    videos: data/hmdb51/videos   # likewise
     lists: data/hmdb51/lists     # <class>_test_split1.txt, ...
 
   kinetics400:

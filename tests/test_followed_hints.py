@@ -36,9 +36,16 @@ def hint_of(action: Callable[[], object]) -> str:
 
 
 @pytest.mark.parametrize("keep", [False, True])
-def test_a_lost_video_is_unpacked_again_without_the_receipts(hmdb: Hmdb51Dataset, keep: bool) -> None:
+def test_a_skipped_video_is_unpacked_without_the_receipts(hmdb: Hmdb51Dataset, keep: bool) -> None:
+    """The first unpacking has read a list that lacked a video, and has not come to its end."""
+    get(hmdb, only_lists=True)
+    whole = {path: path.read_text() for path in hmdb.lists.glob("wave_*")}
+    for path, text in whole.items():
+        path.write_text(text.partition("\n")[2])
     get(hmdb, keep=keep)
-    next(hmdb.videos.rglob("*.avi")).unlink()
+    for path, text in whole.items():
+        path.write_text(text)
+    (hmdb.videos.parent / "archives/.unfinished").touch()
     ((pattern, folder),) = re.findall(r"remove (\S+) from (\S+)", hint_of(lambda: get(hmdb)))
     for receipt in Path(folder).glob(pattern):
         receipt.unlink()

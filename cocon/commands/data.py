@@ -52,6 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="PATH",
         help="use your archives, or folders with archives or files, instead of downloading",
     )
+    get.add_argument("--only-lists", action="store_true", help="download the official lists, and no videos")
     get.add_argument("--keep", action="store_true", help="do not remove downloaded archives")
     get.add_argument("--settings", help="the dataset's section as JSON, instead of --config")
     get.add_argument("--output", type=output_file, help="write a receipt, JSON")
@@ -85,7 +86,7 @@ def _get(args: argparse.Namespace) -> None:
         settings = parse_settings(args.settings, AnyDataset).root
     else:
         settings = configuration(args).datasets[args.dataset]
-    receipt = get(settings, own=args.own, keep=args.keep)
+    receipt = get(settings, own=args.own, keep=args.keep, only_lists=args.only_lists)
     present = f"{receipt['videos']:,}"
     listed = f"{receipt['listed']:,}"
     log.info("%s: %s of %s videos are in %s", args.dataset, present, listed, settings.videos)

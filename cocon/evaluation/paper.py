@@ -122,6 +122,7 @@ class Setting(Section):
     differences: tuple[str, ...] | None = Field(
         None, description="a line for each difference from the paper's experiment; null: not known"
     )
+    converted: tuple[str, ...] = Field((), description="sentences on videos that are not the published files")
     framed_by: str = Field("", description="the view that places the crops of all views; empty: none does")
     is_part: bool = Field(False, description="whether only some chosen classes were tested")
     other_classes: int = Field(

@@ -120,7 +120,7 @@ class Summary:
 
     @property
     def scope(self) -> list[str]:
-        """Sentences on a public data set: that only some classes were chosen, and what was pretrained on."""
+        """Sentences on a public data set: its chosen classes, what was pretrained on, converted videos."""
         if not self.setting or not self.public:
             return []
         sentences = []
@@ -130,7 +130,7 @@ class Summary:
         is_pretrained = any(name != RANDOM for name in self.pretrainings)
         if is_pretrained and pretrained_on != self.setting.kind and pretrained_on in SOURCES:
             sentences.append(f"The encoders were pretrained on {source(pretrained_on).title}.")
-        return sentences
+        return [*sentences, *self.setting.converted]
 
     @property
     def unseen(self) -> list[Result]:

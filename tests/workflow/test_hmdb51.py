@@ -3,9 +3,12 @@
 import json
 from pathlib import Path
 
+import cv2
 import pytest
 
 from cocon.cli import main
+from cocon.shards import Shard
+from tests.datasets.cases import put
 from tests.datasets.public.test_get import ucf_lists, ucf_zip
 from tests.datasets.rar import hmdb51_archives
 from tests.tiny import HMDB51, RECIPE
@@ -81,4 +84,33 @@ def test_from_archives_to_the_table(
     assert not list(Path("data/hmdb51").rglob("*.avi"))
     assert list(Path("data/ucf101").rglob("*.avi")), "nothing was extracted of these"
     assert len(list(given.iterdir())) == 5
+    assert workflow.plan("eval_hmdb51") == {}
+
+
+@pytest.mark.e2e
+@pytest.mark.thorough
+def test_from_a_copy_of_frames_to_the_report(workflow) -> None:
+    """The copy is MMAction2's, with flow among the frames, and has the lists of one split."""
+    copy = workflow.folder / "data/hmdb51"
+    for number, label in enumerate(("cartwheel", "wave")):
+        names = [f"film_{film}_{label}_u_cm_np1_fr_med_0" for film in range(3)]
+        rows = (f"{name}.avi {flag}\n" for name, flag in zip(names, "112", strict=True))
+        put(copy / f"annotations/{label}_test_split1.txt", "".join(rows))
+        for film, name in enumerate(names):
+            folder = copy / "rawframes" / label / name
+            folder.mkdir(parents=True)
+            for index, frame in enumerate(moving(18 + 3 * number + film, 48, 64)):
+                cv2.imwrite(str(folder / f"img_{index:05}.jpg"), frame)
+                cv2.imwrite(str(folder / f"flow_x_{index:05}.jpg"), 0 * frame)
+    dataset = HMDB51 | {"videos": "data/hmdb51/videos", "lists": "data/hmdb51/lists", "from_archives": []}
+    recipe = with_keys(RECIPE, FEW_VIDEOS | {"evaluation.pretrainings": ["random"]})
+    workflow.configure({"views": ["rgb"], "datasets": {"hmdb51": dataset}, "recipes": {"tiny": recipe}})
+    assert "no split '2'" in workflow.fail("-n", "eval_hmdb51")
+    dataset["splits"] = ["1"]
+    workflow.configure({"views": ["rgb"], "datasets": {"hmdb51": dataset}, "recipes": {"tiny": recipe}})
+    assert "get" not in jobs_in(workflow.run("eval_hmdb51"))
+    results = workflow.folder / "results/hmdb51"
+    assert "6 of the 6 videos of HMDB51 are not the published files" in (results / "report.html").read_text()
+    (shard,) = map(Shard, results.glob("shards/rgb/*.h5"))
+    assert {video.fps for video in shard.videos.values()} == {30}
     assert workflow.plan("eval_hmdb51") == {}

@@ -24,7 +24,7 @@ from cocon.wiring.targets import inputs_by_target
 from cocon.workflow.checks import backend_check, trial
 from cocon.workflow.stages import ablations, encoders, evaluation, export, extraction
 from cocon.workflow.stages import checkpoints as imports  # Snakemake has taken that name
-from cocon.workflow.stages import distillation, form_jobs, observed, tables
+from cocon.workflow.stages import distillation, downloads, form_jobs, observed, tables
 from cocon.workflow.stages import wildcards as values
 from cocon.workflow.stages.input_folders import common_folder
 from cocon.workflow.jobs import cli_options

@@ -19,9 +19,12 @@ checkpoint get:
         mem_mb=2000,
     params:
         options=options_of(extraction.get),
+        scope=lambda wildcards: downloads.scope_of_download(
+            CONFIG, workflow.dag_settings.targets, wildcards.dataset
+        ),
         record=record_of(extraction.get),
     message:
         "Downloading, verifying and unpacking the videos of {wildcards.dataset}"
     shell:
-        "cocon data get {wildcards.dataset:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
-        " && {params.record}"
+        "cocon data get {wildcards.dataset:q} {params.options:q} {params.scope} --output {output:q}"
+        " > {log:q} 2>&1 && {params.record}"

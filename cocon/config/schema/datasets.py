@@ -340,11 +340,11 @@ class PublicDataset(_Dataset):
 
 
 class Ucf101Dataset(PublicDataset):
-    """UCF101 in ``videos/<Class>/v_<Class>_gXX_cYY.avi`` and its official split lists."""
+    """UCF101 in any layout, and its official split lists."""
 
     kind: Literal["ucf101"] = Field(description="UCF101 (Soomro et al. 2012)")
     videos: Path = Field(
-        examples=["data/ucf101/videos"], description="folder with <Class>/v_<Class>_gXX_cYY.avi"
+        examples=["data/ucf101/videos"], description="folder with the videos or their frames anywhere below"
     )
     lists: Path = Field(
         examples=["data/ucf101/lists"],
@@ -353,10 +353,12 @@ class Ucf101Dataset(PublicDataset):
 
 
 class Hmdb51Dataset(PublicDataset):
-    """HMDB51 in ``videos/<class>/<name>.avi`` and its official split lists."""
+    """HMDB51 in any layout, and its official split lists."""
 
     kind: Literal["hmdb51"] = Field(description="HMDB51 (Kuehne et al. 2011)")
-    videos: Path = Field(examples=["data/hmdb51/videos"], description="folder with <class>/<name>.avi")
+    videos: Path = Field(
+        examples=["data/hmdb51/videos"], description="folder with the videos or their frames anywhere below"
+    )
     lists: Path = Field(
         examples=["data/hmdb51/lists"], description="folder with <class>_test_split1.txt, ..."
     )

@@ -1,8 +1,8 @@
 """Downloads and unpacks a public data set. Every step resumes after an interruption.
 
 Only files that the official lists name are taken out of an archive, whatever folders they are in, and they
-are written to the paths that follow from the lists. An archive that was downloaded is removed once it is
-unpacked, so that there are never more than two copies of a video.
+are written to the paths that follow from the lists, unless the copy has them elsewhere.
+An archive that was downloaded is removed once it is unpacked, so that no video has more than two copies.
 
 If two files have the same name, a known replacement wins. Otherwise they must be identical.
 A different file that a user has put at such a path is kept under another name.
@@ -20,21 +20,22 @@ from itertools import chain
 from pathlib import Path, PurePath, PurePosixPath
 from typing import Any, NamedTuple
 
+from cocon.datasets.manifest import splits_of
 from cocon.datasets.public.archives import Member, UnreadableArchiveError, check_reader, is_archive, unpack
+from cocon.datasets.public.local_copy import has_copy, name_of
 from cocon.datasets.public.other_names import hint_on_other_names
 from cocon.datasets.published import Archive, Download, Part, archive_folder
 from cocon.datasets.registry import PUBLIC, source
 from cocon.errors import AssetError, DatasetError
-from cocon.files import atomic_path, file_lock, fingerprint, read_json, write_json
+from cocon.files import VIDEO_SUFFIXES, atomic_path, file_lock, fingerprint, read_json, write_json
 from cocon.files.download import Offer, bytes_in, download_any, partial_path
-from cocon.files.file_managers import is_hidden
 from cocon.files.folders import nearest_existing
 from cocon.files.written import set_aside
 
 log = logging.getLogger(__name__)
 
 _BLOCK = 1 << 20
-#: This marker file is in the folder of archives until the download is complete.
+#: This marker file is in the folder of archives from the first video that we write until the last.
 _UNFINISHED = ".unfinished"
 #: Nested archives are unpacked here, in the folder of archives, since the user's folders are only read.
 _SCRATCH = ".inner"
@@ -46,13 +47,16 @@ Place = Callable[[str], Path | None]
 """Maps the name of a file to its destination, or to None if it is not needed."""
 
 
-def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[str, Any]:
+def get(
+    settings: Any, *, own: Sequence[Path] = (), keep: bool = False, only_lists: bool = False
+) -> dict[str, Any]:
     """Put the lists and videos of a public data set where its section of the configuration says.
 
     Args:
         settings: the data set's section of the configuration.
         own: the user's archives or folders, to use instead of a download. They default to ``from_archives``.
         keep: do not remove downloaded archives.
+        only_lists: download no videos, however many are missing.
 
     Returns:
         A receipt: what was taken from where, and how many of the listed videos exist now.
@@ -68,39 +72,46 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
             "public kinds: " + ", ".join(PUBLIC),
         )
     user_paths = own or settings.from_archives
-    store = archive_folder(settings)
+    store = _store_of(settings)
     store.mkdir(parents=True, exist_ok=True)
     unlisted: set[str] = set()
     try:
         with file_lock(store / ".lock", blocking=False):
-            (store / _UNFINISHED).touch()
             if user_paths:
                 receipts = _unpack_user_files(settings, dataset_source.download, store, user_paths, unlisted)
             else:
-                receipts = _download_and_unpack(settings, dataset_source.download, store, keep)
+                receipts = _download_lists(settings, dataset_source.download, store, keep)
+                if not only_lists:
+                    receipts += _download_videos(settings, dataset_source.download, store, keep)
     except BlockingIOError:
         raise DatasetError(
             f"another `cocon data get` is using {store}", "wait until it has finished"
         ) from None
     videos = dataset_source.list_videos(settings)
-    missing = [video.path for video in videos if not video.path.is_file()]
+    missing = [video.path for video in videos if not video.there]
+    receipt = {"videos": len(videos) - len(missing), "listed": len(videos), "archives": receipts}
+    if only_lists and not user_paths:
+        return receipt
     if len(missing) > dataset_source.official.may_lack * len(videos):
         hint = f"remove *.json from {store} to get the archives again, or give your own with --from"
         if user_paths:  # these are read anew each time
             hint = (
                 hint_on_other_names(missing, unlisted)
-                or "add the archives or folders that have them to --from, or to from_archives"
+                or "add the archives or folders that have them to --from, or to from_archives; "
+                "name a folder of frames as `videos` instead"
             )
         raise DatasetError(
             f"{len(missing):,} of {len(videos):,} listed videos were in no archive, for example {missing[0]}",
             hint,
         )
     (store / _UNFINISHED).unlink(missing_ok=True)
-    return {"videos": len(videos) - len(missing), "listed": len(videos), "archives": receipts}
+    return receipt
 
 
 def room_needed(settings: Any) -> int:
-    """Estimate the bytes that :func:`get` adds to the disk. Videos are as large as their archives."""
+    """Estimate the bytes that a run's download adds to the disk. Videos are as large as their archives."""
+    if has_own_copy(settings):
+        return 0
     published = source(settings.kind).download
     size = published.size if published else 0
     if settings.from_archives:  # these are on a disk already, perhaps among unrelated files
@@ -110,10 +121,20 @@ def room_needed(settings: Any) -> int:
 
 
 def is_lacking(settings: Any) -> bool:
-    """Return whether a public data set has no lists or no videos, or an interrupted download."""
-    if _is_empty(settings.lists) or _is_empty(settings.videos):
+    """Return whether :func:`get` has anything to bring: videos, or the lists of an evaluated split."""
+    try:
+        videos = source(settings.kind).list_videos(settings)
+    except DatasetError:
         return True
-    return (archive_folder(settings) / _UNFINISHED).exists() and not _has_all_videos(settings)
+    present = [video for video in videos if video.there]
+    is_too_few = len(present) < (1 - source(settings.kind).official.may_lack) * len(videos)
+    lacks_class = {video.label for video in present} != {video.label for video in videos}
+    return is_too_few or lacks_class or not set(settings.splits) <= set(splits_of(videos))
+
+
+def has_own_copy(settings: Any) -> bool:
+    """Return whether a data set has videos, and these are not the beginning of an interrupted download."""
+    return has_copy(settings) and not (archive_folder(settings) / _UNFINISHED).exists()
 
 
 def kept_archives(store: Path) -> Iterator[Path]:
@@ -138,34 +159,45 @@ def _is_downloaded(archive: Path, receipt: dict[str, Any]) -> bool:
     return bool(receipt["url"]) and receipt.get("modified") == archive.stat().st_mtime_ns
 
 
-def _is_empty(folder: Path) -> bool:
-    return all(is_hidden(path.name) for path in folder.glob("*"))
+def _store_of(settings: Any) -> Path:
+    """Return the folder of archives. For a user's copy, which may be read-only, it is beside the lists."""
+    store = archive_folder(settings)
+    if settings.archives or os.access(store, os.W_OK) or not has_copy(settings):
+        return store
+    return Path(settings.lists.parent, "archives")
 
 
-def _has_all_videos(settings: Any) -> bool:
-    try:
-        return all(video.path.is_file() for video in source(settings.kind).list_videos(settings))
-    except DatasetError:
-        return False
+def _download_lists(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
+    """Get the lists, and return the receipts."""
+    present = sum(bool(published.list_name.fullmatch(path.name)) for path in settings.lists.glob("*"))
+    placer = _FilePlacer(store, _list_place(settings, published))
+    return _unpack_parts(published.lists, store, settings.lists, placer, keep, present)
 
 
-def _download_and_unpack(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
-    """Get the lists and then the videos that they name, and return the receipts."""
-    list_placer = _FilePlacer(store, _list_place(settings, published))
-    receipts = _unpack_parts(published.lists, store, settings.lists, list_placer, keep)
+def _download_videos(settings: Any, published: Download, store: Path, keep: bool) -> list[dict[str, Any]]:
+    """Get the videos that the lists name, unless all are there, and return the receipts."""
+    dataset_source = source(settings.kind)
+    videos = dataset_source.list_videos(settings)
+    present = sum(bool(video.there) for video in videos)
+    share = 1 - dataset_source.official.may_lack
     if published.bytes_per_video:
-        dataset_source = source(settings.kind)
-        listed = dataset_source.list_videos(settings)
-        to_get = sum(not video.path.is_file() for video in listed) - dataset_source.official.may_lack * len(
-            listed
-        )
-        _need_room(settings.videos, int(to_get * published.bytes_per_video), dataset_source.title)
+        size = (share * len(videos) - present) * published.bytes_per_video
+        _need_room(settings.videos, int(size), dataset_source.title)
     parts = published.parts(lambda archive: _obtain((archive,), store)[0])
-    video_placer = _FilePlacer(store, _video_place(settings), published.is_replacement)
-    begun = any(any(store.glob(f"{archive.name}*")) for part in parts for archive in part)
-    if begun or not _has_all_videos(settings):  # A user who has all videos may only have lacked the lists.
-        receipts += _unpack_parts(parts, store, settings.videos, video_placer, keep)
-    for pair in video_placer.conflicts.values():
+    paths = [store / archive.name for archive in chain.from_iterable(parts)]
+    begun = any(path.exists() or "files" in _receipt(path) for path in paths)
+    if present == len(videos) and not begun:  # A user who has all videos may only have lacked the lists.
+        return []
+    if present < len(videos) and not os.access(nearest_existing(settings.videos), os.W_OK):
+        raise DatasetError(
+            f"{settings.videos} lacks {len(videos) - present:,} of the videos, and is read-only",
+            "set `videos` to a folder of your own, and put a link to this copy into it",
+        )
+    # Of a data set that lacks videos anyway, a count does not show that a few classes were deleted.
+    kept = 0 if not (store / _UNFINISHED).exists() and is_lacking(settings) else present / share
+    placer = _FilePlacer(store, _video_place(settings), published.is_replacement)
+    receipts = _unpack_parts(parts, store, settings.videos, placer, keep, kept)
+    for pair in placer.conflicts.values():
         log.warning("two files with the same name differ, the first is used: %s", pair)
     return receipts
 
@@ -213,31 +245,32 @@ def _list_place(settings: Any, published: Download) -> Place:
 
 
 def _video_place(settings: Any, unlisted: set[str] | None = None) -> Place:
-    wanted = {video.path.name: video.path for video in source(settings.kind).list_videos(settings)}
-    # The zip of UCF101 has v_HandstandPushups_*, its lists have v_HandStandPushups_*.
-    by_lower_name: dict[str, Path | None] = {}
-    for name, path in wanted.items():
-        # A name that is ambiguous in lower case matches nothing.
-        by_lower_name[name.lower()] = None if name.lower() in by_lower_name else path
+    wanted = {name_of(str(video.location)): video for video in source(settings.kind).list_videos(settings)}
 
     def place(name: str) -> Path | None:
-        path = wanted.get(name) or by_lower_name.get(name.lower())
-        if path is None and unlisted is not None:
-            unlisted.add(name)
-        return path
+        video = wanted.get(name_of(name)) if name.lower().endswith(VIDEO_SUFFIXES) else None
+        if video is None:
+            if unlisted is not None:
+                unlisted.add(name)
+            return None
+        suffix = PurePath(name).suffix.lower()
+        if video.there and video.path.suffix.lower() != suffix:
+            return None  # the copy has it in another form
+        return video.path if video.there else video.path.with_suffix(suffix)
 
     return place
 
 
 def _unpack_parts(
-    parts: Sequence[Part], store: Path, folder: Path, placer: _FilePlacer, keep: bool
+    parts: Sequence[Part], store: Path, folder: Path, placer: _FilePlacer, keep: bool, present: float
 ) -> list[dict[str, Any]]:
-    """Unpack all parts into a folder, and return their receipts."""
-    if _is_empty(folder):  # it may have been deleted, so forget what was unpacked into it
-        for archive in chain.from_iterable(parts):
-            receipt = _receipt(store / archive.name)
+    """Unpack all parts into a folder that has ``present`` of their files, and return their receipts."""
+    paths = [store / archive.name for archive in chain.from_iterable(parts)]
+    if present < sum(_receipt(path).get("files", 0) for path in paths):  # files have been deleted
+        for path in paths:
+            receipt = _receipt(path)
             if receipt.pop("files", 0):
-                write_json(_receipt_path(store / archive.name), receipt)
+                write_json(_receipt_path(path), receipt)
     return [_unpack_part(part, store, folder, placer, keep) for part in parts]
 
 
@@ -427,6 +460,8 @@ class _FilePlacer:
         return _line_of(target, target.stat().st_size) in self._placed
 
     def _note(self, target: Path, size: int) -> None:
+        if target.name.lower().endswith(VIDEO_SUFFIXES):
+            self._record.with_name(_UNFINISHED).touch()
         line = _line_of(target, size)
         if line not in self._placed:
             self._placed.add(line)

@@ -1,11 +1,12 @@
 """HMDB51 (Kuehne et al. 2011): 6,766 videos, 51 classes, 3 official splits of 3,570 + 1,530."""
 
 import re
+from itertools import chain
 from pathlib import Path
 
 from cocon.config.schema import Hmdb51Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.datasets.public.letter_case import find_in_any_case
+from cocon.datasets.public.local_copy import folder_of_lists, locate, splits_with_lists
 from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.files.download import Pin
@@ -15,7 +16,7 @@ SPLITS = ("1", "2", "3")
 ROLE_OF_FLAG = {"0": UNUSED, "1": TRAIN, "2": TEST}
 _ADVICE = (
     "get them with `cocon run get_{name}` (2 GB), or put your hmdb51_org.rar into {archives} "
-    "first, or the folders of the classes into {videos}"
+    "first, or the videos anywhere below {videos}"
 )
 _COUNT = 6_766
 _CLASSES = """
@@ -49,33 +50,25 @@ _DOWNLOAD = Download(
 )
 
 
-def _list_files(settings: Hmdb51Dataset) -> list[Path]:
-    """Return the files of the official lists, one per class and split.
-
-    Raises:
-        DatasetError: when there is none, or a class lacks one of its three.
-    """
-    paths = set(settings.lists.glob("[!.]*_test_split[123].txt"))
-    if not paths:
-        raise DatasetError(
-            f"there are no split lists in {settings.lists}",
-            "get them with `cocon run get_NAME`, or unpack test_train_splits.rar of HMDB51 "
-            "so that files like wave_test_split1.txt are there",
-        )
-    for path in sorted(paths):
-        for split in SPLITS:
-            other = path.with_stem(path.stem[:-1] + split)
-            if other not in paths:
-                raise DatasetError(
-                    f"the split list {other} is missing", "unpack test_train_splits.rar of HMDB51 again"
-                )
-    return sorted(paths)
+def _list_files(settings: Hmdb51Dataset) -> dict[str, list[Path]]:
+    """Return the official lists of each split that has them, one per class, or raise ``DatasetError``."""
+    folder = folder_of_lists(settings, _DOWNLOAD.list_name) or settings.lists
+    labels = {path.stem.rpartition("_test_split")[0] for path in folder.glob("[!.]*_test_split[123].txt")}
+    hint = (
+        "get them with `cocon run get_NAME`, or unpack test_train_splits.rar of HMDB51 "
+        f"so that files like wave_test_split1.txt are in {settings.lists}"
+    )
+    if not labels:
+        raise DatasetError(f"there are no split lists in {settings.lists}", hint)
+    lists = {split: sorted(folder / f"{label}_test_split{split}.txt" for label in labels) for split in SPLITS}
+    return {split: lists[split] for split in splits_with_lists(settings, lists, hint)}
 
 
 def list_videos(settings: Hmdb51Dataset) -> list[Video]:
     """Return every video in the official lists, where flag 1 means training, 2 test and 0 neither."""
     videos: dict[str, Video] = {}
-    for path in _list_files(settings):
+    lists = _list_files(settings)
+    for path in chain.from_iterable(lists.values()):
         label, _, split = path.stem.rpartition("_test_split")
         for line, name, flag in read_list(path):
             if flag not in ROLE_OF_FLAG:
@@ -86,10 +79,10 @@ def list_videos(settings: Hmdb51Dataset) -> list[Video]:
             video_id = f"{label}/{name.removesuffix('.avi')}"
             if video_id not in videos:
                 file = settings.videos / label / name
-                roles = dict.fromkeys(SPLITS, UNUSED)
+                roles = dict.fromkeys(lists, UNUSED)
                 videos[video_id] = Video(video_id, file, label, film_of(name, label), roles)
             videos[video_id].splits[split] = ROLE_OF_FLAG[flag]
-    find_in_any_case(videos.values())
+    locate(list(videos.values()), settings)
     return list(videos.values())
 
 

@@ -1,8 +1,6 @@
 """Kinetics-400 (Kay et al. 2017): about 240,000 clips of ten seconds; some are always missing."""
 
 import contextlib
-import filecmp
-import os
 import re
 from collections.abc import Callable, Iterator
 from operator import itemgetter
@@ -10,9 +8,9 @@ from pathlib import Path, PurePath
 
 from cocon.config.schema import Kinetics400Dataset
 from cocon.datasets.manifest import TEST, TRAIN, Video
+from cocon.datasets.public.local_copy import folder_of_lists, locate
 from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
-from cocon.shards.format import UNKNOWN
 from cocon.text.decoding import read_text
 from cocon.text.tables import cell_text, check_text, open_table
 
@@ -68,60 +66,17 @@ def list_videos(settings: Kinetics400Dataset) -> list[Video]:
         DatasetError: when a table is missing, lacks a column or has a time that is no number, or two files
             of one name differ.
     """
-    folder_by_name, links = _scan_files(settings.videos)
+    lists = folder_of_lists(settings, _LIST_NAME) or settings.lists
     videos = []
     for list_name, role in ROLE_OF_LIST.items():
         expected = settings.videos / list_name
         splits = {"1": role}
-        for label, youtube_id, times in _rows(settings.lists / f"{list_name}.csv"):
-            name = f"{youtube_id}_{times}.mp4"
-            folder = folder_by_name.get(name)
-            there = True if folder and name not in links else None
-            folder = folder or f"{expected}/{label.replace(' ', '_')}"
-            location = f"{folder}/{name}"  # a string: 240,000 paths take seconds
-            video_id = f"{list_name}/{youtube_id}_{times}"
-            videos.append(Video(video_id, location, label, youtube_id, splits, UNKNOWN, there))
+        for label, youtube_id, times in _rows(lists / f"{list_name}.csv"):
+            name = f"{youtube_id}_{times}"
+            location = f"{expected}/{label.replace(' ', '_')}/{name}.mp4"  # 240,000 paths take seconds
+            videos.append(Video(f"{list_name}/{name}", location, label, youtube_id, splits))
+    locate(videos, settings)
     return videos
-
-
-def _scan_files(videos: Path) -> tuple[dict[str, str], set[str]]:
-    """Return the folder of each file below ``videos`` by name, and the names of links, which may dangle."""
-    folder_by_name: dict[str, str] = {}
-    duplicates: dict[str, list[str]] = {}
-    links = set()
-    folders_to_scan = [str(videos)]
-    for folder in folders_to_scan:  # os.walk does not tell files from broken links
-        with contextlib.suppress(OSError), os.scandir(folder) as entries:
-            for entry in entries:
-                name = entry.name
-                if not entry.is_file(follow_symlinks=False):
-                    if os.path.isdir(entry):
-                        if not entry.is_symlink():
-                            folders_to_scan.append(entry.path)
-                        continue
-                    links.add(name)
-                if folder_by_name.setdefault(name, folder) != folder:
-                    duplicates.setdefault(name, [folder_by_name[name]]).append(folder)
-    for name, folders in duplicates.items():
-        if name.endswith(".mp4"):
-            folder_by_name[name] = _choose_folder(videos, name, sorted(folders))
-    return folder_by_name, links
-
-
-def _choose_folder(videos: Path, name: str, folders: list[str]) -> str:
-    """Choose among folders with a file of the same name. Replacements win, and equals must be identical."""
-    folders = [folder for folder in folders if os.path.isfile(f"{folder}/{name}")] or folders[:1]
-    replacements = [folder for folder in folders if is_replacement(Path(folder).relative_to(videos))]
-    first, *others = replacements or folders
-    for other in others:
-        pair = f"{first}/{name}", f"{other}/{name}"
-        if not filecmp.cmp(*pair, shallow=False):
-            sizes = " and ".join(f"{path} ({os.path.getsize(path):,} bytes)" for path in pair)
-            raise DatasetError(
-                f"two files with the same name differ: {sizes}",
-                "remove the broken one, or put the intact one into a folder 'replacement'",
-            )
-    return first
 
 
 def _parse_seconds(text: str, table: Path, line: int) -> int:

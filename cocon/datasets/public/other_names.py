@@ -2,8 +2,9 @@
 
 import re
 from collections.abc import Iterable
-from pathlib import Path, PurePath
+from pathlib import Path
 
+from cocon.datasets.public.local_copy import name_of
 from cocon.files.videos import VIDEO_SUFFIXES
 from cocon.text.terminal import printable
 
@@ -24,7 +25,7 @@ def hint_on_other_names(missing: Iterable[Path], unlisted: Iterable[str]) -> str
         if name.lower().endswith(tuple(VIDEO_SUFFIXES)) and (listed := expected.get(_identity(name))):
             return (
                 f"your copy has {printable(name)} where the lists have {listed}; if the clips are the same, "
-                "give the files the listed names, suffix included, which needs no conversion"
+                "give the files the listed names, with the suffix that they have"
             )
     for part in filter(None, map(_PART_OF_ARCHIVE.fullmatch, names)):
         return printable(f"{part[0]} is a part of an archive; join the parts into {part[1]} first")
@@ -33,6 +34,4 @@ def hint_on_other_names(missing: Iterable[Path], unlisted: Iterable[str]) -> str
 
 def _identity(name: str) -> str:
     """Return what stays of a name if its container, times, case or punctuation are changed."""
-    while name.lower().endswith(tuple(VIDEO_SUFFIXES)) and PurePath(name).suffix:
-        name = PurePath(name).stem
-    return re.sub(r"[\W_]", "", _TIMES.sub("", name)).lower()
+    return re.sub(r"[\W_]", "", _TIMES.sub("", name_of(name)))

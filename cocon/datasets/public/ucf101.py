@@ -5,7 +5,7 @@ from itertools import product
 
 from cocon.config.schema import Ucf101Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.datasets.public.letter_case import find_in_any_case
+from cocon.datasets.public.local_copy import folder_of_lists, locate, splits_with_lists
 from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
@@ -13,9 +13,10 @@ from cocon.files.download import Pin
 from cocon.text.lists import read_list
 
 SPLITS = ("1", "2", "3")
+_ROLES = (TRAIN, TEST)
 _ADVICE = (
     "get them with `cocon run get_{name}` (7 GB), or put your UCF101.rar into {archives} first, "
-    "or the folders of the classes into {videos}"
+    "or the videos anywhere below {videos}"
 )
 _COUNT = 13_320
 _CLASSES = """
@@ -84,17 +85,18 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
     """Return every video that an official list names.
 
     Raises:
-        DatasetError: when a list is missing or has a line of another form.
+        DatasetError: when a list is missing or has a line of another form, or two videos of one name differ.
     """
+    folder = folder_of_lists(settings, _LIST_NAME) or settings.lists
+    lists = {split: [folder / f"{role}list0{split}.txt" for role in _ROLES] for split in SPLITS}
+    hint = (
+        f"get it with `cocon run get_NAME`, or unpack {_ZIP} "
+        f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files are in {settings.lists}"
+    )
+    splits = splits_with_lists(settings, lists, hint)
     videos: dict[str, Video] = {}
-    for split, role in product(SPLITS, (TRAIN, TEST)):
-        path = settings.lists / f"{role}list0{split}.txt"
-        if not path.is_file():
-            raise DatasetError(
-                f"the split list {path} is missing",
-                f"get it with `cocon run get_NAME`, or unpack {_ZIP} "
-                f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files are in {path.parent}",
-            )
+    for split, role in product(splits, _ROLES):
+        path = folder / f"{role}list0{split}.txt"
         # Lines are "Class/name.avi 1" (train) or "Class/name.avi" (test), with CRLF.
         for line, name, _ in read_list(path):
             if not (match := _NAME.match(name)) or not name.endswith(VIDEO_SUFFIXES):
@@ -105,10 +107,10 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
             if name not in videos:
                 label, group = match.groups()
                 file = settings.videos / name
-                roles = dict.fromkeys(SPLITS, UNUSED)
+                roles = dict.fromkeys(splits, UNUSED)
                 videos[name] = Video(name.removesuffix(".avi"), file, label, f"{label}_{group}", roles)
             videos[name].splits[split] = role
-    find_in_any_case(videos.values())
+    locate(list(videos.values()), settings)
     return list(videos.values())
 
 

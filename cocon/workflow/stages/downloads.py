@@ -1,14 +1,16 @@
 """Decides which public data sets a run downloads before it plans the other jobs.
 
 It only downloads into the default folders. A path that the user has set may be a disk that is not
-mounted, or a copy that others share.
+mounted, or a copy that others share. A copy that the user has gets only its lists.
 """
 
+from collections.abc import Collection
 from pathlib import Path
 
 from cocon.config.schema import Config
 from cocon.config.schema.datasets import PublicDataset
-from cocon.datasets.public.get import is_lacking
+from cocon.datasets.public.get import has_own_copy, is_lacking
+from cocon.datasets.public.local_copy import folder_of_lists
 from cocon.datasets.registry import source
 from cocon.workflow.project import Paths
 
@@ -63,7 +65,17 @@ def is_awaited(config: Config, dataset: str) -> bool:
     if download is None or not download.is_automatic:
         return False
     home = Path("data", settings.kind)
-    if (settings.videos, settings.lists) != (home / "videos", home / "lists"):
+    if settings.lists != home / "lists" or has_begun(config, dataset):
         return False
-    leads_nowhere = any(p.is_symlink() and not p.exists() for p in (*home.parents, home, *home.glob("*")))
-    return not leads_nowhere and not has_begun(config, dataset) and is_lacking(settings)
+    if any(p.is_symlink() and not p.exists() for p in (*home.parents, home, *home.glob("*"))):
+        return False
+    is_default = settings.videos == home / "videos"
+    if not has_own_copy(settings):
+        return is_default and is_lacking(settings)
+    return (is_default or not settings.from_archives) and not folder_of_lists(settings, download.list_name)
+
+
+def scope_of_download(config: Config, targets: Collection[str], dataset: str) -> list[str]:
+    """Return the option that leaves a user's copy as it is, unless a target asks for its missing videos."""
+    is_asked_for = f"get_{dataset}" in targets
+    return ["--only-lists"] if has_own_copy(config.datasets[dataset]) and not is_asked_for else []

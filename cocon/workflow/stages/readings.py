@@ -13,6 +13,7 @@ from typing import Any
 
 from cocon.config.keys_read import Document
 from cocon.config.schema.datasets import OwnDataset
+from cocon.datasets import registry
 from cocon.datasets.frame_folders import example_folder, reading_of
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.splits import pretraining_videos
@@ -59,6 +60,9 @@ def _reading(project: Project, dataset: str, origin: str) -> Reading:
         levels = settings.observed[origin].grey_levels
     elif isinstance(settings, OwnDataset) and not settings.in_place_of_videos:
         levels = settings.grey_levels
+    elif settings.published and example_folder([video.location for video in project.lists.videos(dataset)]):
+        extent = registry.source(settings.kind).official.extent
+        return Reading(rate=extent.fps if extent else None)
     else:
         return Reading()
     reading = reading_of(settings, origin)

@@ -9,6 +9,7 @@ from typing import Any
 from cocon.config.keys_read import protocol_settings, shown_in_report
 from cocon.datasets import registry
 from cocon.datasets.manifest import VALIDATION
+from cocon.datasets.public.local_copy import note_on_conversion
 from cocon.datasets.unlabelled import why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.evaluation.paper import TESTED_ON
@@ -170,12 +171,20 @@ def whole_setting(project: Project, dataset: str) -> dict[str, Any]:
     """Return the ``--setting`` of a data set's tables, with all that sets it apart from published figures."""
     setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
     setting["framed_by"] = project.config.recipe_of(dataset).clip.follows
+    if not project.config.datasets[dataset].published:
+        return setting
+    video_counts = {}
+    converted = []
+    for name in dict.fromkeys((dataset, project.config.trained_on(dataset))):
+        section = project.config.datasets[name]
+        with suppress(DatasetError):  # encoders can be evaluated without the videos of their pretraining
+            videos = project.lists.videos(name)
+            video_counts[name] = len(videos)
+            if section.published and (note := note_on_conversion(section.kind, videos)):
+                converted.append(note)
+    setting["converted"] = converted
     if project.config.datasets[dataset].kind in TESTED_ON:
-        video_counts = {}
-        for name in (dataset, project.config.trained_on(dataset)):
-            with suppress(DatasetError):  # encoders can be evaluated without the videos of their pretraining
-                video_counts[name] = len(project.lists.videos(name))
-        setting["differences"] = paper_differences(project.config, dataset, video_counts)
+        setting["differences"] = paper_differences(project.config, dataset, video_counts) + converted
         classes = {video.label for video in project.lists.videos(dataset)}
         if not registry.source(project.config.datasets[dataset].kind).official.has_classes(classes):
             setting["other_classes"] = len(classes)

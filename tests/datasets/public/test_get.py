@@ -4,7 +4,7 @@ import hashlib
 import os
 import shutil
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from types import ModuleType, SimpleNamespace
@@ -15,7 +15,7 @@ from cocon.cli import main
 from cocon.config.schema import Hmdb51Dataset
 from cocon.datasets.public import get as module
 from cocon.datasets.public import hmdb51, kinetics400, ucf101
-from cocon.datasets.public.get import get, is_lacking, kept_archives, unpacked_among
+from cocon.datasets.public.get import get, has_own_copy, is_lacking, kept_archives, unpacked_among
 from cocon.datasets.published import Archive
 from cocon.datasets.registry import list_videos
 from cocon.files import download, read_json
@@ -399,3 +399,73 @@ def test_beside_own_videos_only_the_lists_are_downloaded(hmdb: Hmdb51Dataset, se
         put(hmdb.videos / name, content)
     assert get(hmdb)["videos"] == len(HMDB_VIDEOS)
     assert [path for path, _ in server.asked] == ["/test_train_splits.rar"]
+
+
+@pytest.mark.parametrize("has_failed", [False, True])
+def test_the_videos_of_a_cleaned_class_come_back(hmdb: Hmdb51Dataset, has_failed: bool) -> None:
+    get(hmdb)
+    shutil.rmtree(hmdb.videos / "wave")
+    if has_failed:
+        put(hmdb.videos.parent / "archives/.unfinished")
+    assert is_lacking(hmdb)
+    get(hmdb)
+    assert contents(hmdb.videos) == HMDB_VIDEOS
+
+
+def converted_copy(folder: Path, names: Iterable[str]) -> dict[str, bytes]:
+    for name in names:
+        put((folder / "train" / name).with_suffix(".mp4"), b"converted")
+    return contents(folder)
+
+
+def test_nothing_is_written_beside_a_whole_copy(hmdb: Hmdb51Dataset, server: FileServer) -> None:
+    shared = hmdb.videos.parent / "shared"
+    converted_copy(shared / "hmdb", HMDB_VIDEOS)
+    before = sorted(shared.rglob("*"))
+    assert get(hmdb.model_copy(update={"videos": shared / "hmdb"}))["videos"] == len(HMDB_VIDEOS)
+    assert [path for path, _ in server.asked] == ["/test_train_splits.rar"]
+    assert sorted(shared.rglob("*")) == before
+
+
+def test_a_copy_ends_an_interrupted_download(hmdb: Hmdb51Dataset, server: FileServer) -> None:
+    put(download.partial_path(hmdb.videos.parent / "archives/hmdb51_org.rar"), b"Rar")
+    converted_copy(hmdb.videos, HMDB_VIDEOS)
+    get(hmdb)
+    assert [path for path, _ in server.asked] == ["/test_train_splits.rar"]
+
+
+def test_a_partial_copy_counts_as_the_users_after_a_failed_download(
+    hmdb: Hmdb51Dataset, server: FileServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(hmdb51, "_VIDEOS", (served(Archive("absent.rar", ()), server, None),))
+    with refusal("absent.rar"):
+        get(hmdb)
+    converted_copy(hmdb.videos, list(HMDB_VIDEOS)[1:])
+    assert has_own_copy(hmdb)
+
+
+def test_a_partial_copy_is_completed_only_on_request(hmdb: Hmdb51Dataset, server: FileServer) -> None:
+    missing, *others = HMDB_VIDEOS
+    copy = converted_copy(hmdb.videos, others)
+    assert get(hmdb, only_lists=True)["videos"] == len(others)
+    assert [path for path, _ in server.asked] == ["/test_train_splits.rar"]
+    assert is_lacking(hmdb)
+    get(hmdb)
+    assert contents(hmdb.videos) == copy | {missing: HMDB_VIDEOS[missing]}
+
+
+def test_a_read_only_copy_is_refused_before_the_download(
+    hmdb: Hmdb51Dataset, server: FileServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    converted_copy(hmdb.videos, list(HMDB_VIDEOS)[1:])
+    monkeypatch.setattr(os, "access", lambda path, mode: path != hmdb.videos)  # root may write anywhere
+    with refusal("1 of the videos", "read-only", hint="link"):
+        get(hmdb)
+    assert [path for path, _ in server.asked] == ["/test_train_splits.rar"]
+
+
+def test_converted_videos_are_taken_with_their_suffix(hmdb: Hmdb51Dataset, tmp_path: Path) -> None:
+    converted_copy(tmp_path / "mine", HMDB_VIDEOS)
+    put(tmp_path / "mine/lists.zip", zipped(HMDB_LISTS))
+    get(hmdb, own=[tmp_path / "mine"])
+    assert set(contents(hmdb.videos)) == {name.replace(".avi", ".mp4") for name in HMDB_VIDEOS}

@@ -6,6 +6,7 @@ from cocon.config.schema import Kinetics400Dataset, Ucf101Dataset
 from cocon.datasets.findings import check_videos, find
 from cocon.datasets.manifest import Facts, Video, videos_of
 from cocon.datasets.registry import list_videos
+from cocon.datasets.split_checks import check_labels
 from cocon.errors import DatasetError
 from tests.datasets.cases import KINETICS_HEADER, public, put, refusal, section
 
@@ -55,20 +56,35 @@ def test_a_ucf101_video(ucf: Ucf101Dataset) -> None:
 
 
 def test_a_missing_list_is_named(ucf: Ucf101Dataset) -> None:
-    (ucf.lists / "testlist02.txt").unlink()
-    with refusal("testlist02.txt is missing", hint="TrainTestSplits"):
+    (ucf.lists / "testlist01.txt").unlink()
+    with refusal("testlist01.txt is missing", hint="TrainTestSplits"):
         list_videos(ucf)
 
 
-def test_hmdb51_has_three_lists_of_a_class_and_clips_of_one_film_are_one_group(tmp_path: Path) -> None:
+def test_only_the_lists_of_used_splits_must_exist(ucf: Ucf101Dataset) -> None:
+    for name in ("trainlist02.txt", "testlist02.txt", "testlist03.txt"):
+        (ucf.lists / name).unlink()
+    videos = list_videos(ucf)
+    assert (len(videos), videos[0].splits) == (6, {"1": "train"})
+    with pytest.raises(DatasetError, match="no split '2'"):
+        check_labels(ucf.model_copy(update={"splits": ("1", "2")}), videos)
+    with refusal("testlist03.txt is missing"):
+        list_videos(ucf.model_copy(update={"splits": ("3",)}))
+    with refusal("trainlist02.txt is missing"):
+        list_videos(ucf.model_copy(update={"pretrain_split": "common"}))
+
+
+def test_hmdb51_has_a_list_of_each_class_and_clips_of_one_film_are_one_group(tmp_path: Path) -> None:
     """What macOS puts beside a list is no list."""
-    for split in "123":
-        name = f"shake_hands_test_split{split}.txt"
-        with refusal("no split lists in" if split == "1" else f"{name} is missing"):
-            list_videos(public("hmdb51", tmp_path))
-        put(tmp_path / "lists" / name, "Fellowship_5_shake_hands_u_cm_np2_le_goo_1.avi 1 \n")
-        put(tmp_path / "lists" / f"._{name}", b"\0\5\x16\7")
+    with refusal("no split lists in"):
+        list_videos(public("hmdb51", tmp_path))
+    name = "shake_hands_test_split1.txt"
+    put(tmp_path / "lists" / name, "Fellowship_5_shake_hands_u_cm_np2_le_goo_1.avi 1 \n")
+    put(tmp_path / "lists" / f"._{name}", b"\0\5\x16\7")
     (video,) = list_videos(public("hmdb51", tmp_path))
+    put(tmp_path / "lists" / "wave_test_split2.txt", "A_wave_u_cm_np2_le_goo_1.avi 1 \n")
+    with refusal("wave_test_split1.txt is missing"):
+        list_videos(public("hmdb51", tmp_path))
     assert (video.label, video.group) == ("shake_hands", "Fellowship_5")
 
 
@@ -134,7 +150,7 @@ def test_two_clips_of_one_name_must_be_the_same_or_be_replaced(kinetics: Kinetic
         put(kinetics.videos / folder / name, b"clip")
     assert list_videos(kinetics)[0].path == kinetics.videos / "a" / name
     (kinetics.videos / "z" / name).write_bytes(b"clap")
-    with pytest.raises(DatasetError, match=r"two files with the same name differ: .*/a/.* and .*/z/"):
+    with pytest.raises(DatasetError, match=r"two videos with the same name differ: .*/a/.* and .*/z/"):
         list_videos(kinetics)
     whole = put(kinetics.videos / "replacement" / "x" / name, b"whole")
     assert list_videos(kinetics)[0].path == whole

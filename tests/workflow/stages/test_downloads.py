@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from cocon.config.schema import Config
-from cocon.workflow.stages.downloads import is_awaited, new_to, read_by
+from cocon.workflow.stages.downloads import is_awaited, new_to, read_by, scope_of_download
 from tests.workflow.conftest import official_lists, shipped_with_few_shards, with_keys
 
 VIDEO = "wave/C{0}_wave_u_cm_np1_ba_med_0.avi"
@@ -66,6 +66,18 @@ def test_only_a_download_that_was_cut_off_is_completed(tmp_path: Path) -> None:
     assert not is_awaited(shipped(), "hmdb51")
     touch("data/hmdb51/archives/.unfinished")
     assert is_awaited(shipped(), "hmdb51")
+
+
+@pytest.mark.parametrize("folder", ["data/hmdb51/videos", "data/hmdb51/kaggle/train", "mine"])
+def test_a_copy_gets_only_its_lists(tmp_path: Path, folder: str) -> None:
+    config = shipped(videos="mine") if folder == "mine" else shipped()
+    assert not scope_of_download(config, ["eval_hmdb51"], "hmdb51")
+    touch(f"{folder}/{VIDEO}")
+    assert is_awaited(config, "hmdb51")
+    assert scope_of_download(config, ["eval_hmdb51"], "hmdb51") == ["--only-lists"]
+    assert not scope_of_download(config, ["get_hmdb51"], "hmdb51")
+    official_lists(tmp_path, f"{folder}/annotations/{{}}")
+    assert not is_awaited(config, "hmdb51")
 
 
 def test_videos_that_were_deleted_after_their_extraction_stay_so() -> None:

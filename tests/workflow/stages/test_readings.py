@@ -6,13 +6,16 @@ import numpy as np
 import pytest
 
 from cocon.config.load import load_settings
+from cocon.datasets.registry import list_videos
 from cocon.errors import CoConError
 from cocon.own.partners.given_views import GivenViews
 from cocon.workflow.project import Project
 from cocon.workflow.stages import extraction
 from cocon.workflow.stages.readings import reading_options
+from tests.datasets.cases import put
 from tests.releases.archives import begin_with
 from tests.video.test_reading import write_series
+from tests.workflow.conftest import official_lists
 
 
 def add_clip(name, distance):
@@ -129,6 +132,9 @@ def test_given_levels_replace_the_measured_ones(given, used):
 
 
 def test_only_a_new_project_of_own_videos_cuts_borders():
+    official_lists(Path(), "data/{}/lists")
+    for video in list_videos(project_with().config.datasets["hmdb51_small"]):
+        put(video.path)
     assert extraction.extraction_options(project_with(), "clips", "rgb")["cut_borders"]
     assert not extraction.extraction_options(project_with(), "hmdb51_small", "rgb")["cut_borders"]
     assert not extraction.extraction_options(project_with(recipe="r18_128"), "clips", "rgb")["cut_borders"]
