@@ -237,6 +237,17 @@ def _unfinished_on_top_of(config: Config, dataset: str) -> list[str]:
     return [name for name in unfinished if name not in config.variants]
 
 
+def _table_command(config: Config, dataset: str) -> str:
+    """Return the command for the table of all finished recipes on a public data set's videos."""
+    base = config.datasets[dataset].based_on or dataset
+    names = [name for name, section in config.datasets.items() if base in (name, section.based_on)]
+    paths = [config.results / name / "summary.json" for name in names if name not in config.variants]
+    summary = read_summary(config.results / dataset / "summary.json")
+    published = ["--published"] if any(not cell.warning for cell in summary.published) else []
+    files = [str(path) for path in paths if path.exists()]
+    return shlex.join(["cocon", "table", *files, *published, "--output", "table.tex"])
+
+
 def say_results(config: Config, targets: Collection[str]) -> bool:
     """Print the tables and the path of the report of every target ``eval_<data set>`` of a run.
 
@@ -254,6 +265,8 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
         form = form_named(config.datasets[name].form)
         tables = code_or(form.results, format_results)(folder)
         say(f"\n{tables}\n\nreport: {(folder / 'report.html').absolute()}")
+        if config.datasets[name].published:
+            say(f"`{_table_command(config, name)}` writes the table for a paper.")
         for other in _unfinished_on_top_of(config, name):
             command = run_command(f"eval_{other}")
             say(f"`{command}` trains by the recipe {config.datasets[other].recipe} on the same shards.")

@@ -1,9 +1,9 @@
-"""Write one table for a paper, whose rows are the methods of one or several ablations.
+"""Write one table for a paper, whose rows are the methods of one or several targets.
 
 Name a row or a column by its words, such as linear/rgb. A title may follow after a colon.
 
 Examples:
-    cocon table ablation_*.json --columns linear/ensemble --output table.tex
+    cocon table results/hmdb51*/summary.json --published --output table.tex
     cocon table ablation_a.json --columns 'retrieval/rgb/R@{1,5}' --rows cpc cocon:Ours
 """
 
@@ -12,8 +12,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from cocon.errors import ConfigError
-from cocon.evaluation.ablation import AblationResult, read_ablation
+from cocon.evaluation.ablation import AblationResult
 from cocon.evaluation.ablation_tables import notes_of
+from cocon.evaluation.paper_table.inputs import read_input
 from cocon.evaluation.paper_table.layout import Wishes, paper_table
 from cocon.evaluation.text_table import as_text
 from cocon.files import output_file, write_text
@@ -25,7 +26,7 @@ from cocon.text.terminal import say
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     add = parser.add_argument
-    add("ablations", nargs="+", type=Path, metavar="ABLATION", help="files ablation_<name>.json")
+    add("results", nargs="+", type=Path, metavar="JSON", help="summary.json, paper.json, ablation_*.json")
     add("--rows", nargs="+", default=[], metavar="WORDS", help="the rows, in this order; default: all")
     add("--columns", nargs="+", default=[], metavar="WORDS", help="the columns, in this order; default: all")
     add("--reference", default="", metavar="WORDS", help="give each row its paired difference to this one")
@@ -44,7 +45,8 @@ def run(args: argparse.Namespace) -> None:
     wishes = Wishes(args.rows, args.columns, args.reference, args.intervals, args.published)
     latex = [path for path in args.output if path.suffix == ".tex"]
     markdown = [path for path in args.output if path.suffix == ".md"]
-    say(write_table(list(map(read_ablation, args.ablations)), wishes, latex, markdown))
+    results = [read_input(path, needs_hits=bool(args.reference)) for path in args.results]
+    say(write_table(results, wishes, latex, markdown))
 
 
 def write_table(

@@ -156,7 +156,7 @@ class AblationResult:
                 video: np.array([(ord(digit) - ord("0")) / len(cell.seeds)])
                 for video, digit in counts.items()
             }
-        return hits
+        return {split: of_split for split, of_split in hits.items() if of_split}
 
 
 @dataclass(frozen=True)
@@ -203,12 +203,6 @@ def gather(
             "the training has seen all test videos", "test on others than those of the training"
         )
     figures: dict[_Key, list[_Value]] = defaultdict(list)
-    for result in results.values():
-        task = result.task
-        for measure, nearest in measures_of(result).items():
-            figure, chance = (result.top1, result.chance) if nearest == 1 else (result.recall[nearest], None)
-            value = _Value(task.seed, task.split, figure, chance, result.n, result.left_out or 0)
-            figures[measure, task.pretraining, task.view].append(value)
     relation_rows = sorted(
         (_read(path, "relations", "pretraining", "seed", "agreeing", "chance") for path in relations),
         key=lambda row: (*rank("pretraining", row["pretraining"]), row["seed"]),
@@ -216,7 +210,8 @@ def gather(
     for row in relation_rows:  # a row without a split is of the first
         value = _Value(row["seed"], str(row.get("split", "1")), row["agreeing"], row["chance"])
         figures[AGREEMENT, row["pretraining"], "all"].append(value)
-    cells = [_unseen_cell(key, values, seen) for key, values in figures.items()]
+    cells = accuracy_cells(results.values(), seen)
+    cells += [_unseen_cell(key, values, seen) for key, values in figures.items()]
     for cell in cells:
         _check_repetitions(cell, cells[0])
     hits, groups = read_hits(results, groups, seen, gate)
@@ -227,6 +222,18 @@ def gather(
     return with_hits(
         ablation, [hits.get((cell.measure, cell.pretraining, cell.view)) for cell in cells], groups
     )
+
+
+def accuracy_cells(results: Iterable[Result], seen: Collection[str]) -> list[AblationCell]:
+    """Average some rows over their seeds and splits. The ``seen`` splits count only without others."""
+    figures: dict[_Key, list[_Value]] = defaultdict(list)
+    for result in results:
+        task = result.task
+        for measure, nearest in measures_of(result).items():
+            figure, chance = (result.top1, result.chance) if nearest == 1 else (result.recall[nearest], None)
+            value = _Value(task.seed, task.split, figure, chance, result.n, result.left_out or 0)
+            figures[measure, task.pretraining, task.view].append(value)
+    return [_unseen_cell(key, values, seen) for key, values in figures.items()]
 
 
 def measures_of(result: Result) -> dict[str, int]:
@@ -252,7 +259,9 @@ def with_hits(
         return "".join(counts.get(video, UNTESTED) for video in tested[split])
 
     cells = [
-        replace(cell, hits=tuple(digits(of_cell[split], split) for split in tested)) if of_cell else cell
+        replace(cell, hits=tuple(digits(of_cell.get(split, {}), split) for split in tested))
+        if of_cell
+        else cell
         for cell, of_cell in zip(ablation.cells, hits, strict=True)
     ]
     return replace(ablation, cells=cells, tested=tested)

@@ -123,6 +123,7 @@ class Setting(Section):
         None, description="a line for each difference from the paper's experiment; null: not known"
     )
     converted: tuple[str, ...] = Field((), description="sentences on videos that are not the published files")
+    source: dict[str, Any] = Field({}, description="the keys that name the pretraining's recipe and videos")
     framed_by: str = Field("", description="the view that places the crops of all views; empty: none does")
     is_part: bool = Field(False, description="whether only some chosen classes were tested")
     other_classes: int = Field(

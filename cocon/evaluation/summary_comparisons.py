@@ -46,7 +46,7 @@ def with_comparisons(
         comparisons.append(compare_encoders(ours, _encoders(summary, scores, CPC), groups))
     if beside and beside.is_file() and (other := read_summary(beside)).results:
         their_scores = {
-            row.task: other.gate.scores(_scores_in(beside.parent, row.task), row.task.split)
+            row.task: other.gate.scores(scores_in(beside.parent, row.task), row.task.split)
             for row in other.results
         }
         comparison = compare_encoders(ours, _encoders(other, their_scores), groups, beside.parent.name)
@@ -65,7 +65,7 @@ def _encoders(summary: Summary, scores: Mapping[Task, ScoreFile], pretraining: s
     return Encoders(pretraining, summary.reported, scores, summary.agreements.get(pretraining))
 
 
-def _scores_in(results: Path, task: Task) -> Path:
+def scores_in(results: Path, task: Task) -> Path:
     """Return the scores of a row in a data set's folder, in which a split may have a subfolder."""
     name = Path("evaluation", task.pretraining, task.view, f"{task.protocol}_split{task.split}.npz")
     of_split = results / f"split{task.split}" / name

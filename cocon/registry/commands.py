@@ -41,7 +41,7 @@ COMMANDS = {
     "clean": Command(
         "cocon.commands.clean", STUDIES, "show what takes the disk, and free what is not needed"
     ),
-    "table": Command("cocon.commands.table", STUDIES, "write a paper's table of one or several ablations"),
+    "table": Command("cocon.commands.table", STUDIES, "write a paper's table from evaluations or ablations"),
     "data": Command(
         "cocon.commands.data", DATA_AND_HARDWARE, "download a public dataset, or check a dataset"
     ),

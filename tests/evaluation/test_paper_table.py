@@ -1,4 +1,4 @@
-"""``cocon table`` on ablations of 40 videos, of which the first so many are right."""
+"""``cocon table`` on ablations and evaluations of 40 videos, of which the first so many are right."""
 
 import json
 from itertools import product
@@ -176,3 +176,60 @@ def test_the_stored_hits_give_the_stored_means(repository: Path) -> None:
         for cell in stored.cells:
             by_split = [np.mean(list(hits.values())) for hits in stored.hits_of(cell).values()]
             assert np.mean(by_split) == pytest.approx(cell.mean, abs=1e-6)
+
+
+def summary(name: str, right: dict[str, int], splits: dict[str, str], **setting: Any) -> str:
+    """Write the results of an evaluation with these splits by protocol; each split adds one right video."""
+    labels = np.arange(40) % 2
+    metrics = []
+    for pretraining, protocol in product(right, splits):
+        for split in splits[protocol]:
+            answers = np.where(np.arange(40) < right[pretraining] + int(split), labels, 1 - labels)
+            task = Task(name, pretraining, "rgb", protocol, split)
+            ids = [f"{split}/{n}" for n in range(40)]
+            scores = ClassScores(task, ids, ("a", "b"), labels, np.eye(2, dtype=np.float32)[answers], 40, 0.5)
+            metrics.append(f"{name}/evaluation/{pretraining}/rgb/{protocol}_split{split}.json")
+            write_result(scores, Path(metrics[-1]), groups={})
+    options = ["--setting", json.dumps(PAPER | setting), "--output", f"{name}/summary.json", "--csv", "a.csv"]
+    assert run("summary", "--metrics", *metrics, *options) == 0
+    return f"{name}/summary.json"
+
+
+def test_two_evaluations_give_one_table_with_the_published_figures() -> None:
+    splits = {"finetune": "123"}
+    paper = summary("hmdb51", {"random": 8, "cocon": 18}, splits, source={"recipe": "r18_128"})
+    ours = summary("hmdb51_improved", {"cmc_sync": 28}, splits, source={"recipe": "ours"}, framed_by="pose")
+    caption, lines = markdown(paper, ours, "--published", "--columns", "hmdb51/finetune/rgb")
+    assert lines[1:] == [
+        "| Random weights | r18 128 | 25.0 ± 2.5 |",
+        "| CoCon | r18 128 | 50.0 ± 2.5 |",
+        "| CMC + sync | ours | **75.0** ± 2.5 |",
+        "| Chance |  | 50.0 |",
+        "| Random initialisation (Rai et al. 2021) |  | 20.6 |",
+        "| CoCon (Rai et al. 2021) |  | 38.4 |",
+    ]
+    assert (
+        "Pretrained on UCF101. With the recipe ours, the crops of all views follow the view pose" in caption
+    )
+    assert run("table", paper, ours, "--published", "--output", "t.tex") == 0
+    assert "38.4" in Path("t.tex").read_text(encoding="utf-8")
+
+
+def test_evaluations_are_paired_and_their_protocols_may_have_other_splits() -> None:
+    """Neither summary names its recipe."""
+    splits = {"linear": "123", "finetune": "1"}
+    paper = summary("hmdb51", {"cocon": 18}, splits, converted=["They are frames."])
+    caption, lines = markdown(paper, summary("ours", {"cmc_sync": 20}, splits), "--reference", "cocon")
+    assert lines[2].startswith("| CMC + sync | ours |")
+    assert lines[3].count("+5.0") == 2
+    for words in ("split 1 of HMDB51 (Fine-tuning)", "3 of HMDB51 (Linear probe)", "They are frames."):
+        assert words in caption
+
+
+@pytest.mark.parametrize(
+    ("document", "words"), [({"rows": []}, "no accuracy"), ({"cells": []}, "summary.json")]
+)
+def test_a_file_without_accuracies_is_refused(document: dict, words: str, capsys) -> None:
+    write_json(Path("other.json"), document)
+    assert run("table", "other.json") == 2
+    assert words in capsys.readouterr().err

@@ -1,6 +1,7 @@
 """`snakemake eval_hmdb51` from a fresh clone: what it says first, and the way from archives to the table."""
 
 import json
+import re
 from pathlib import Path
 
 import cv2
@@ -80,6 +81,9 @@ def test_from_archives_to_the_table(
     assert "cartwheel" in (results / "report.html").read_text()
     assert workflow.plan("eval_hmdb51") == {}
     monkeypatch.chdir(workflow.folder)
+    (command,) = re.findall("`cocon (table .*)` writes the table", output)
+    assert main(command.split()) == 0
+    assert "on HMDB51 (2 classes)" in Path("table.tex").read_text()
     assert main(["clean", "--delete", "videos", "archives"]) == 0
     assert not list(Path("data/hmdb51").rglob("*.avi"))
     assert list(Path("data/ucf101").rglob("*.avi")), "nothing was extracted of these"

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from cocon.config.schema import Clip
 from cocon.evaluation.accuracy_table import grouped, listed_splits, span
-from cocon.evaluation.paper_table.figures import Figure, Origin, as_title
+from cocon.evaluation.paper_table.figures import Figure, Origin, as_title, title_of_protocol
 from cocon.evaluation.summary import seen_sentence
 
 
@@ -23,6 +23,10 @@ def shows_splits(figures: Sequence[Figure]) -> bool:
 
 def _means(figures: Sequence[Figure]) -> str:
     splits = {figure.column.dataset: figure.cell.splits for figure in figures}
+    if any(splits[figure.column.dataset] != figure.cell.splits for figure in figures):
+        splits = {
+            f"{f.column.dataset} ({title_of_protocol(f.column.protocol)})": f.cell.splits for f in figures
+        }
     if len(set(splits.values())) == 1:
         tested = _named(next(iter(splits.values())))
     else:
@@ -65,10 +69,11 @@ def _limits(figure: Figure, has_recipes: bool) -> Iterator[str]:
     if figure.method.pretraining in keys.get("checkpoints", {}):
         yield f"{figure.method.title} was trained elsewhere, maybe on the test videos."
     clip = ablation.settings.get("recipes", {}).get(keys.get("recipe"), {}).get("clip", {})
-    followed = Clip(framing=clip.get("framing", "centre")).follows
+    followed = ablation.setting.get("framed_by") or Clip(framing=clip.get("framing", "centre")).follows
     if followed and "clip.framing" not in origin.section.get("sweep", {}):
         subject = f"With the recipe {as_title(origin.recipe)}, the" if has_recipes else "The"
         yield f"{subject} crops of all views follow the view {followed}."
+    yield from ablation.setting.get("converted", ())
     if figure.method.labels in ablation.fewer_labels:
         yield "Where classes have fewer videos than labels were asked for, brackets give their true numbers."
     if not ablation.seen.keys().isdisjoint(figure.cell.splits):

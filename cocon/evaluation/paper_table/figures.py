@@ -115,8 +115,8 @@ class Origin:
         return dict(self.settings.get("datasets", {}).get(dataset, {}))
 
     def names_of(self, dataset: str) -> set[str]:
-        """Return the names of a data set: its own, and that of the one which it is based on."""
-        return {dataset, self.keys_of(dataset).get("based_on") or dataset}
+        """Return the names of a data set: its own, its kind, and that of the one which it is based on."""
+        return {dataset, *(self.keys_of(dataset).get(key) or dataset for key in ("based_on", "kind"))}
 
     def title_of(self, dataset: str) -> str:
         """Return the title of a data set's videos, which is the same for all of its recipes."""
@@ -197,7 +197,7 @@ def _figure(ablation: AblationResult, cell: AblationCell, is_transfer: bool) -> 
 def _check_same_method(figure: Figure, other: Figure) -> None:
     if figure.ablation.settings.get("recipes") != other.ablation.settings.get("recipes"):
         raise DatasetError(
-            f"two ablations have {figure.cell.row_name} on {figure.column.dataset} by the recipe "
+            f"two files have {figure.cell.row_name} on {figure.column.dataset} by the recipe "
             f"{figure.method.recipe}, but with different settings",
             "give one of them, or give the recipes different names",
         )
@@ -209,7 +209,7 @@ def _check_splits(figures: Sequence[Figure]) -> None:
         first = splits.setdefault(figure.column, figure.cell.splits)
         if first != figure.cell.splits:
             raise DatasetError(
-                f"the ablations test on different splits of {figure.column.dataset}: {', '.join(first)} and "
+                f"the files test on different splits of {figure.column.dataset}: {', '.join(first)} and "
                 f"{', '.join(figure.cell.splits)}",
                 "give their data sets the same `splits`",
             )

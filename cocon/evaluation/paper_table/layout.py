@@ -231,8 +231,8 @@ class _Layout:
         mine, theirs = (figure.ablation.hits_of(figure.cell) for figure in pair)
         if not mine or not theirs:
             raise DatasetError(
-                "an ablation has not kept its hits, which paired differences need",
-                "add `--forcerun compare` to its snakemake command once, which takes seconds",
+                "paired differences need the hits on each video, which one of the files lacks",
+                "leave a summary in its folder, or add `--forcerun compare` to the snakemake command once",
             )
         groups = {
             video: name for videos in pair[0].ablation.tested.values() for video, name in videos.items()

@@ -17,7 +17,7 @@ from cocon.evaluation.paper_differences import paper_differences
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import PHOTOGRAPH, view_named
 from cocon.versions import STAGES
-from cocon.workflow.jobs import Job, changed_keys
+from cocon.workflow.jobs import Job, changed_keys, chosen_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.checkpoints import imported_for
 from cocon.workflow.stages.encoders import check_training, with_training_views
@@ -171,6 +171,8 @@ def whole_setting(project: Project, dataset: str) -> dict[str, Any]:
     """Return the ``--setting`` of a data set's tables, with all that sets it apart from published figures."""
     setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
     setting["framed_by"] = project.config.recipe_of(dataset).clip.follows
+    source = project.config.datasets[project.config.trained_on(dataset)]
+    setting["source"] = chosen_keys(source, {"recipe", "classes", "based_on"})
     if not project.config.datasets[dataset].published:
         return setting
     video_counts = {}
