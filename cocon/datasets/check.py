@@ -9,12 +9,10 @@ from dataclasses import asdict
 from functools import lru_cache, partial
 from itertools import chain
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any
 
-import numpy as np
-
 from cocon.datasets import registry
-from cocon.datasets.copies import find_copies, signature, small_frames
 from cocon.datasets.findings import about_observed_views, find, named
 from cocon.datasets.label_counts import videos_by_label
 from cocon.datasets.manifest import (
@@ -27,20 +25,16 @@ from cocon.datasets.manifest import (
     Facts,
     Video,
     glance,
+    splits_of,
+    videos_of,
     write_manifest,
 )
 from cocon.datasets.ranges import by_file, check_ends
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
-from cocon.files import (
-    add_byte_order_mark,
-    atomic_path,
-    file_lock,
-    fingerprint,
-    full_disk_named,
-    sha256_of,
-)
+from cocon.files import add_byte_order_mark, file_lock, full_disk_named, sha256_of
 from cocon.machine.workers import in_processes
+from cocon.registry.forms import CLIPS, form_named
 from cocon.shards.format import FileState
 from cocon.text.progress import READING, progress_of
 from cocon.text.terminal import printable, say
@@ -87,12 +81,7 @@ def check(
     if ranges := [video for video in videos if video.span]:
         files = len(by_file(ranges))
         say(f"{len(ranges):,} of these videos are ranges of {files:,} recording{'s' if files > 1 else ''}")
-    look_for_copies = decode and settings.own
-    copies = (
-        _find_copied_tests(videos, output.with_name(f".{output.stem}.frames"), processes)
-        if look_for_copies
-        else []
-    )
+    copies = list(_copied_tests(settings, videos)) if decode and settings.own else []
     second_files = [file for files in listing.second_videos.values() for file in files.values()]
     findings = [*find(settings, videos, facts, min_frames, fps, copies, second_files), *of_observed]
     for finding in sorted(findings, key=lambda finding: not finding.serious):
@@ -174,30 +163,16 @@ def _checksum(path: Path, *_state: int) -> str:
     return hashlib.sha256(repr([parts, footage.region]).encode()).hexdigest()
 
 
-def _find_copied_tests(
-    videos: Sequence[Video], cache_folder: Path, processes: int
-) -> list[tuple[Video, Video]]:
-    """Return the pairs of a test video and a training video that show the same footage."""
-    tested = {video.id: video for video in videos if TEST in video.splits.values()}
-    trained = {video.id: video for video in videos if TRAIN in video.splits.values()}
-    if not tested:
-        return []
-    results = in_processes(
-        partial(_signature, cache_folder, current_reading()), list((tested | trained).values()), processes
-    )
-    signatures = {name: frames for name, frames in results if len(frames)}
-    queries = {name: signatures[name] for name in tested if name in signatures}
-    gallery = {name: signatures[name] for name in trained if name in signatures}
-    return [(tested[test_id], trained[train_id]) for test_id, train_id, _ in find_copies(queries, gallery)]
-
-
-def _signature(cache_folder: Path, reading: Reading, video: Video) -> tuple[str, np.ndarray]:
-    with reading.applied():
-        file = cache_folder / f"{fingerprint(_cache_key(video))}.npy"
-        if not file.exists():
-            with atomic_path(file) as temporary:
-                np.save(temporary, signature(small_frames(video.path, video.span)))
-    return video.id, np.load(file)
+def _copied_tests(settings: Any, videos: Sequence[Video]) -> Iterator[tuple[Video, Video]]:
+    """Yield each test video that a run counts as seen, with a training video that it copies."""
+    if not (finder := form_named(CLIPS).relatives):
+        return
+    relatives = resolve_name(finder)(settings, videos)
+    for split in splits_of(videos):
+        tested = videos_of(videos, split, TEST)
+        originals = relatives.among(videos_of(videos, split, TRAIN), tested)
+        for video in relatives.among(tested, originals):
+            yield from ((video, original) for original in relatives.among(originals, [video]))
 
 
 def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[str, Facts]:

@@ -10,6 +10,7 @@ FORMS[CLIPS] = Form(
     listing="cocon.own.clips:list_clips",
     lists="cocon.own.workflow.lists:OwnLists",
     follower="cocon.own.workflow.own_folders:OwnFolders",
+    relatives="cocon.own.split.seen:Relatives",
     corrections="cocon.own.corrections:CORRECTIONS",
 )
 

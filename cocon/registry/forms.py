@@ -36,6 +36,7 @@ class Form(NamedTuple):
         rows: what messages call the rows of its tables of videos.
         lists: the :class:`~cocon.workflow.records.lists.VideoLists` of a run. That of clips serves all forms.
         follower: likewise its :class:`~cocon.wiring.follower.Follower`.
+        relatives: likewise the class that tells which videos are copies of others.
         corrections: a tuple of the corrections that need its code; see :mod:`cocon.corrections.table`.
     """
 
@@ -51,6 +52,7 @@ class Form(NamedTuple):
     rows: str = "videos"
     lists: str = ""
     follower: str = ""
+    relatives: str = ""
     corrections: str = ""
 
 

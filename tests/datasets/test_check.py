@@ -304,6 +304,14 @@ def test_a_recoded_copy_is_a_leak(folder: Path, check: Check) -> None:
     assert leak in check(status=2)
 
 
+def test_videos_with_one_title_card_are_no_copies(folder: Path, check: Check) -> None:
+    card = list(np.random.default_rng(9).integers(0, 256, (100, 32, 32, 3), np.uint8))
+    for seed, name in enumerate("ac"):
+        own = list(np.random.default_rng(seed).integers(0, 256, (150, 32, 32, 3), np.uint8))
+        write(folder / f"v/walk/{name}.mp4", card + own)
+    assert "leaks" not in check()
+
+
 def test_ranges_are_checked_one_by_one(folder: Path, check: Check) -> None:
     write_video(folder / "v/long.mp4", 50, 9)
     table = "video,label,split,start,end\nlong.mp4,walk,train,0,0.8\nlong.mp4,walk,test,{},2\n"
