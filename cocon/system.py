@@ -36,6 +36,14 @@ CAN_TRAIN = sys.platform != "win32"
 HAS_APPLE_GPU = sys.platform == "darwin"
 #: Whether the first attempt to open a camera fails, while the system asks the user to allow it.
 ASKS_FOR_CAMERA = sys.platform == "darwin"
+#: The folders in which systems, file servers and tools keep deleted files, former states and previews, in
+#: lower case. Any drive may have them. Other names with such signs, as #dance or @anna, can be classes.
+SYSTEM_FOLDERS = {
+    *("#recycle", "#snapshot", "@eadir", "@tmp", "@sharebin"),  # Synology
+    *("@recycle", "@recently-snapshot", "@transcode", "@__thumb", "~snapshot"),  # QNAP and NetApp
+    *("$recycle.bin", "system volume information", "found.000", "dfsrprivate", "lost+found", "lost.dir"),
+    *("__macosx", "network trash folder", "temporary items", "adobe premiere pro video previews"),
+}
 
 if sys.platform == "win32":
     #: Flags of ``os.open`` for the bytes of a file. They do not wait for the writer of a pipe.

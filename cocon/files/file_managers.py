@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+from cocon.system import SYSTEM_FOLDERS
+
 #: Those of the Finder, of Windows' Explorer and of KDE's Dolphin, in lower case.
 _NAMES = {".ds_store", ".localized", "icon\r", "desktop.ini", "thumbs.db", "ehthumbs.db", ".directory"}
 #: Where a drive cannot store the attributes of NAME, macOS puts them into ._NAME.
@@ -14,8 +16,8 @@ def is_of_file_manager(name: str) -> bool:
 
 
 def is_hidden(name: str) -> bool:
-    """Return whether a name begins with a dot, or is one that only a file manager hides."""
-    return name.startswith(".") or is_of_file_manager(name)
+    """Return whether a name begins with a dot, or is one that only a file manager or a server hides."""
+    return name.startswith(".") or name.lower() in SYSTEM_FOLDERS or is_of_file_manager(name)
 
 
 def entries_of(folder: Path) -> list[Path]:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from itertools import pairwise, takewhile
 from pathlib import Path
 
+from cocon.system import SYSTEM_FOLDERS
 from cocon.video.reading import current_reading
 
 PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".pgm", ".ppm")
@@ -32,7 +33,7 @@ def series_in(folder: Path) -> Series:
     """Return the numbered pictures of a folder, unsorted; none if it has subfolders or cannot be read."""
     try:
         entries = [entry for entry in os.scandir(folder) if not entry.name.startswith(".")]
-        if any(entry.is_dir() for entry in entries):
+        if any(entry.is_dir() and entry.name.lower() not in SYSTEM_FOLDERS for entry in entries):
             return {}
     except OSError:
         return {}

@@ -16,6 +16,7 @@ from cocon.datasets.label_sets import cell_of, labels_in
 from cocon.datasets.manifest import UNUSED, Video
 from cocon.datasets.ranges import check_ends
 from cocon.errors import DatasetError
+from cocon.files.file_managers import is_hidden
 from cocon.files.videos import refuse_url
 from cocon.own.folder.levels import role_in_name
 from cocon.own.folder.paths import place_of
@@ -234,7 +235,8 @@ def _folder_of_paths(table: Path, names: Collection[str]) -> Path:
         return usual
     # A training is told the folder of its videos, which commonly lies beside the table.
     sample = sorted(names)[:_SAMPLED_NAMES]
-    holders = [folder for folder in table.parent.glob("*/") if files_in(folder, sample)]
+    beside = (folder for folder in table.parent.glob("*/") if not is_hidden(folder.name))
+    holders = [folder for folder in beside if files_in(folder, sample)]
     if len(holders) != 1 or files_in(holders[0]) <= len(names) / 2:
         return usual
     log.info("the videos of %s are taken from %s", printable(table), printable(holders[0]))
