@@ -23,7 +23,7 @@ from cocon.own.commands.run_folder import (
     table_of_last_answers,
 )
 from cocon.own.commands.run_guide import Choices
-from cocon.own.commands.run_tables import one_table
+from cocon.own.commands.run_tables import name_unused_tables, one_table
 from cocon.own.setup.subjects import Subjects
 
 log = logging.getLogger(__name__)
@@ -56,6 +56,8 @@ def with_settings_of_targets(
         settings_files: list[Path] = []
         if names_folder(target) and not folder.resolve().is_relative_to(config.results.resolve()):
             files = [base_file, *options.configfile]
+            if not tables:
+                name_unused_tables(folder, config, files)
             if len(options.targets) == 1:
                 choices = replace(choices, table=table_of_last_answers(folder, choices, config, files))
             resolved_targets, settings_files = describe_folder(folder, choices, config, files)

@@ -8,9 +8,14 @@ from cocon.text.decoding import from_latin_1
 
 
 def place_of(folder: Path, name: str) -> tuple[str, Path]:
-    """Return a table's video name with Windows' backslashes converted, and the path of its file."""
+    """Return a table's video name with Windows' backslashes converted, and the path of its file.
+
+    Kaggle's tables begin with ``/`` a path that starts from the folder.
+    """
     if "\\" in name and not os.path.lexists(folder / name):
         name = name.replace("\\", "/")
+    if name.startswith("/") and not os.path.lexists(name) and os.path.lexists(_find_file(folder, name[1:])):
+        name = name[1:]
     return name, _find_file(folder, name)
 
 

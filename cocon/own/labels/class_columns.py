@@ -46,7 +46,7 @@ def class_columns(table: Table, *, is_strict: bool = True) -> list[str]:
     """
     rows_by_line = table.peek()
     rows = rows_by_line.values()
-    candidates = [column for column in _other_columns(table, rows) if not _tells_split_or_group(column)]
+    candidates = [column for column in _other_columns(table, rows) if not tells_split_or_group(column)]
     marked = [column for column in candidates if _share_of_marks(rows, column, _USUAL_MARKS) > _MOSTLY]
     if len(marked) < 2:
         marked = [column for column in candidates if _share_of_marks(rows, column, _ALL_MARKS) > _MOSTLY]
@@ -176,6 +176,6 @@ def _class_of_trains(table: Table, rows: _Rows, classes: Sequence[str]) -> list[
     return [column for column in _lone_train(table, rows) if labelled and not _is_marked(labelled, column)]
 
 
-def _tells_split_or_group(column: str) -> bool:
+def tells_split_or_group(column: str) -> bool:
     """Return whether a column of 0 and 1 more likely tells a split or a group, as ``is_test`` does."""
     return bool(column in COLUMNS or split_number(column) or role_of(column.removeprefix("is_")))

@@ -30,7 +30,7 @@ def completed_names(names: Collection[str], folder: Path, role: str = "") -> dic
                 paths_by_name[name].append(file.relative_to(folder).as_posix())
     completed = {}
     for name in names:
-        parent, _, last = name.replace("\\", "/").rpartition("/")
+        parent, _, last = name.replace("\\", "/").lstrip("/").rpartition("/")
         ending = f"/{parent}" if parent else ""
         paths = [path for path in paths_by_name.get(last, ()) if f"/{os.path.dirname(path)}".endswith(ending)]
         in_place = [path for path in paths if os.path.dirname(path) == parent]
@@ -39,6 +39,14 @@ def completed_names(names: Collection[str], folder: Path, role: str = "") -> dic
         if len(fitting) == 1:
             completed[name] = fitting[0]
     return completed
+
+
+def paths_of(names: Collection[str], folder: Path, role: str = "") -> dict[str, str]:
+    """Return each name, or else its path if all files lie further down; see :func:`completed_names`."""
+    paths = {name: name for name in names}
+    if any(has_file(folder, name) for name in names):
+        return paths
+    return paths | completed_names(names, folder, role)
 
 
 def has_file(folder: Path, name: str) -> bool:

@@ -14,6 +14,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.own.labels.cells import class_in_cell, classes_in, combined_labels, manifest_cells
 from cocon.own.labels.class_columns import UNDECIDED, stray_cell
+from cocon.own.labels.class_folders import class_folders, folders_of_labels, label_by_folders
 from cocon.own.labels.folders import true_labels
 from cocon.own.labels.observers import observer_column, observers_in, rows_of_reference
 from cocon.own.labels.reader import LabelReader
@@ -57,6 +58,7 @@ class ModelReader(LabelReader):
                 name_asked_labels(table, columns)
             else:
                 name_labels_of_model(table, self.classes)
+                label_by_folders(table, folders, self.classes)
             yield table
 
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:
@@ -85,6 +87,11 @@ class ModelReader(LabelReader):
             cells = manifest_cells(written, columns, [*self.classes, *titles])
         else:
             cells = {label: class_in_cell(label, self.classes) or label for label in written}
+        if all(label.isdecimal() and not class_named(label, self.classes) for label in written):
+            # The training may have named the numbers of its lists after their folders.
+            folder_of = class_folders({row["video"] for _, row in rows}, source.parent)
+            numbered = folders_of_labels((row["label"], folder_of[row["video"]]) for _, row in rows)
+            cells |= {number: class_named(name, self.classes) or number for number, name in numbered.items()}
         return [(where, row | {"label": cells[row["label"]]}) for where, row in rows]
 
     def of_clips(self, videos: Sequence[Video]) -> list[Video]:

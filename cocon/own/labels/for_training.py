@@ -13,6 +13,7 @@ from cocon.datasets.label_sets import NONE, cell_of, labels_in
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.own.labels.cells import combined_labels, items_of, manifest_cells
+from cocon.own.labels.class_folders import label_by_folders
 from cocon.own.labels.observers import observer_column, rows_of_reference
 from cocon.own.labels.reader import LabelReader
 from cocon.own.labels.rows import check_one_label, merge_repeated, spell_alike
@@ -37,6 +38,9 @@ class SeveralLabelsError(DatasetError):
 class TrainingReader(LabelReader):
     """Reads the tables of a project, and those of ``fit``."""
 
+    #: Whether the folders of classes give the labels of a table that has none.
+    asks_folders: bool = True
+
     @classmethod
     def of_dataset(cls, settings: FolderDataset) -> Self:
         """Return the reader of a data set's table."""
@@ -50,6 +54,8 @@ class TrainingReader(LabelReader):
                 name_asked_labels(table, self.columns)
             else:
                 name_usual_labels(table)
+            if self.asks_folders:
+                label_by_folders(table, folders)
             yield table
 
     def sign_of_several_labels(self, table: Table, keys: Sequence[str]) -> str:

@@ -1,6 +1,7 @@
 """Opens a table of clips in any accepted form, and finds its columns of videos and labels."""
 
 import contextlib
+import os
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
@@ -13,7 +14,7 @@ from cocon.own.labels.class_columns import (
     refuse_unclear_train,
 )
 from cocon.own.labels.cut_clips import TIMES, table_of_cut_clips
-from cocon.own.labels.files import is_video
+from cocon.own.labels.files import has_file, is_video
 from cocon.own.labels.forms import list_of_ids, name_by_titles, name_numbers_of_list, name_without_titles
 from cocon.own.tables.columns import COLUMNS, check_found, known_names, named, to_type, usual_column
 from cocon.own.tables.time_columns import by_side, clock_unit
@@ -43,6 +44,8 @@ def open_videos(
         candidates = folders if set(TIMES) <= set(opened.columns) else ()
         cut_tables = (table_of_cut_clips(path, folder, columns) for folder in candidates)
         table = next(filter(None, cut_tables), None) or list_of_ids(opened, folders) or opened
+        if not columns.video:
+            _name_fullest_paths(table, folders)
         if table.is_list:
             name_numbers_of_list(table, folders, columns)
         elif table is opened and not (name_by_titles(table, columns) or named(table.columns, columns.names)):
@@ -54,6 +57,21 @@ def open_videos(
         yield table
         if table is not opened:
             table.say()
+
+
+def _name_fullest_paths(table: Table, folders: Sequence[Path]) -> bool:
+    """If several columns name the same files, as Kaggle's do, call one "video" and return True."""
+    columns = list(named(table.columns, COLUMNS["video"]).values())
+    if "video" in table.columns or len(columns) < 2 or not (rows := list(table.peek().values())):
+        return False
+    for row in rows:
+        cells = ["/" + row[column].replace("\\", "/").lstrip("/") for column in columns]
+        path = max(cells, key=len)
+        if not all(path.endswith(cell) or os.path.splitext(path)[0].endswith(cell) for cell in cells):
+            return False
+    found = [column for column in columns if any(has_file(folder, rows[0][column]) for folder in folders)]
+    table.rename(max(found or columns, key=lambda column: len(rows[0][column])), "video")
+    return True
 
 
 def name_asked_labels(table: Table, columns: Columns) -> None:
@@ -137,8 +155,8 @@ def only_seems_to_have_times(path: Path, folder: Path, columns: Columns) -> bool
     with contextlib.suppress(DatasetError), open_table(path, known_names(columns)) as table:
         sides = by_side(table.columns, columns).values()
         times = {column for side in sides for column in side} | set(filter(clock_unit, table.columns))
-        if not times:
-            return False
+        if not times:  # the reader of times would ask which of two columns of videos is meant
+            return _name_fullest_paths(table, [folder])
         if is_video(table.columns[0]):  # there is no header
             return True
         if name_by_titles(table, columns):

@@ -1,5 +1,6 @@
 """``cocon run FOLDER --table train.txt --table val.txt``, and other lists of other tools."""
 
+import json
 from argparse import Namespace
 from pathlib import Path
 
@@ -11,14 +12,16 @@ from cocon.config.defaults import defaults_in_use
 from cocon.config.load import load_config
 from cocon.config.schema import FolderDataset
 from cocon.config.schema.made import Made
+from cocon.datasets.manifest import write_manifest
 from cocon.datasets.registry import list_videos
 from cocon.errors import ConfigError, DatasetError
 from cocon.own.commands.run_folder import describe_folder
 from cocon.own.commands.run_guide import Choices
 from cocon.own.commands.run_settings import with_settings_of_targets
-from cocon.own.commands.run_tables import one_table
+from cocon.own.commands.run_tables import name_unused_tables, one_table
 from cocon.own.labels.split_lists import splits_of_lists
 from tests.commands.test_run import CONFIG, cocon_run
+from tests.datasets.cases import put, rows_in
 from tests.video_files import moving, write
 
 LISTS = [Path("train.txt"), Path("val.txt")]
@@ -60,6 +63,8 @@ def test_the_first_list_trains_and_the_second_is_tested() -> None:
     [
         ("k400_val_list.txt k400_train_list.txt", "validation train"),
         ("trainlist01.txt val.txt testlist01.txt", "train validation test"),
+        ("train/metadata.csv valid/metadata.csv", "train validation"),
+        ("test/train.txt test/val.txt", "train validation"),
         ("train.txt interval.txt", ""),
         ("train.txt train.txt", ""),
         ("train.txt train2.txt val.txt", ""),
@@ -137,6 +142,73 @@ def test_a_test_list_may_repeat_the_validation_list(test_list: str, expected: li
     Path("test.txt").write_text(test_list)
     begin(table_of([*LISTS, Path("test.txt")]))
     assert splits() == ["train", "train", *expected]
+
+
+def joined(lists: dict[str, str], *files: str) -> list[tuple[str, ...]]:
+    """Return the video, the label and the split of each row that some lists give."""
+    for name in files:
+        put(Path("videos", name), "")
+    for name, text in lists.items():
+        put(Path(name), text)
+    rows = rows_in(table_of(list(map(Path, lists))))
+    return [(row["video"], row["label"], row["split"]) for row in rows]
+
+
+IN_CLASSES = ("golf/a.avi", "wave/b.avi", "golf/c.avi", "wave/d.avi")
+SPLITS = ("train", "train", "test", "test")
+
+
+@pytest.mark.parametrize(
+    ("train", "test", "labels"),
+    [
+        ("golf/a.avi 1\nwave/b.avi 2\n", "golf/c.avi\r\nwave/d.avi\r\n", "golf wave golf wave"),
+        ("golf/a.avi 1\nwave/b.avi 2\n", "golf/c.avi 1\nwave/d.avi 2\n", "golf wave golf wave"),
+        ("golf/a.avi\nwave/b.avi\n", "golf/c.avi\nwave/d.avi\n", "golf wave golf wave"),
+        ("a.avi putt\nb.avi greet\n", "video,label\nc.avi,\nd.avi,\n", "putt greet putt greet"),
+        ("golf/a.avi 1\nwave/b.avi 2\n", "golf/c.avi 2\nwave/d.avi 1\n", "1 2 2 1"),
+    ],
+)
+def test_folders_give_the_labels_and_names_that_lists_leave_out(train: str, test: str, labels: str) -> None:
+    rows = joined({"trainlist01.txt": train, "testlist01.txt": test}, *IN_CLASSES)
+    assert rows == list(zip(IN_CLASSES, labels.split(), SPLITS, strict=True))
+
+
+def test_a_begun_project_keeps_its_numbered_classes() -> None:
+    begin(table_of(LISTS))
+    section = load_config(CONFIG, Path("videos.yaml")).datasets["videos"]
+    write_manifest(Path("results/videos/manifest.csv"), list_videos(section))
+    lists = {"train.txt": "golf/a.avi 0\nwave/b.avi 1\n", "test.txt": "golf/c.avi\nwave/d.avi\n"}
+    assert [label for _, label, _ in joined(lists, *IN_CLASSES)] == list("0101")
+
+
+def test_folders_that_are_no_classes_label_nothing_and_the_split_is_left_open() -> None:
+    files = ["day1/a.avi", "day1/b.avi", "day2/c.avi", "day2/d.avi", "day1/e.avi"]
+    train = "".join(f"{name} {label}\n" for name, label in zip(files, "0101", strict=False))
+    rows = joined({"train.txt": train, "test.txt": "day1/e.avi\n"}, *files)
+    assert [row[1:] for row in rows] == [("0", ""), ("1", ""), ("0", ""), ("1", ""), ("", "none")]
+
+
+def test_kaggles_lists_need_no_option() -> None:
+    files = [f"{split}/{name}" for split, name in zip(SPLITS, IN_CLASSES, strict=True)]
+    lines = [f"{Path(name).stem},/{name},{Path(name).parent.name}\n" for name in files]
+    header = "clip_name,clip_path,label\n"
+    rows = joined({"train.csv": header + "".join(lines[:2]), "test.csv": header + "".join(lines[2:])}, *files)
+    assert rows == list(zip(files, 2 * ["golf", "wave"], SPLITS, strict=True))
+
+
+def test_each_splits_folder_may_have_its_table(caplog: pytest.LogCaptureFixture) -> None:
+    entries = [{"file_name": "0.mp4", "label": "wave"}, {"file_name": "1.mp4", "label": "golf"}]
+    lists = {
+        "videos/test/metadata.jsonl": "\n".join(map(json.dumps, entries)),
+        "videos/train/metadata.csv": "file_name,label\n0.mp4,golf\n1.mp4,wave\n",
+    }
+    files = ["test/0.mp4", "test/1.mp4", "train/0.mp4", "train/1.mp4"]
+    rows = joined(lists, *files, "0.mp4")
+    assert rows == list(zip(files, ["wave", "golf", "golf", "wave"], reversed(SPLITS), strict=True))
+    name_unused_tables(Path("videos"), load_config(CONFIG), [CONFIG])
+    assert (
+        "cocon run videos --table videos/test/metadata.jsonl --table videos/train/metadata.csv" in caplog.text
+    )
 
 
 def test_an_address_in_a_list_is_a_missing_file_without_its_password() -> None:
