@@ -50,7 +50,7 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     # number of checkpoints that are kept; an older one is used if the newest is damaged [integer ≥ 1]
     keep_checkpoints: 2
     # processes that load data; with 0, the training process does it; auto is 0 on a CPU, and on a GPU one less than the
-    # threads, if shared memory suffices [integer ≥ 0 or auto]
+    # threads [integer ≥ 0 or auto]
     workers: auto
     # memory for decoded frames, MB, of all workers together; 0: decode every time [integer ≥ 0]
     cache_megabytes: 1000

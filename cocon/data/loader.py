@@ -8,11 +8,12 @@ import functools
 import gc
 import itertools
 import logging
+import mmap
 import os
+import pickle
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from pathlib import Path
 from typing import Any, Generic, NamedTuple, TypeVar
 
 import torch
@@ -24,9 +25,9 @@ from cocon import system
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
 from cocon.data.cropping import crop_size
-from cocon.data.cutouts import Cutout, Keypoints
+from cocon.data.cutouts import Cutout
 from cocon.data.order import Key
-from cocon.data.transfer import LARGEST_CROP, Buffers, Packed, Packer, unpacked
+from cocon.data.transfer import LARGEST_CROP, Buffers, Packed, Packer, Undrawn, unpacked
 from cocon.errors import CoConError
 from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
@@ -34,7 +35,6 @@ from cocon.shards import ShardSet
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
-_SHARED_MEMORY = Path("/dev/shm")
 _PREFETCHED = 2  # batches per worker
 #: buffers beside those of the workers: one has just arrived, and a GPU may still read the one before
 _ARRIVED = 2
@@ -104,8 +104,13 @@ class Loader(Generic[ItemT]):
         pin: bool = False,
         once: bool = False,
     ) -> None:
-        memory_NX = torch.empty(_PREFETCHED * workers + _ARRIVED, batch_bytes, dtype=torch.uint8)
-        if workers:
+        buffers = _PREFETCHED * workers + _ARRIVED
+        memory_NX = torch.empty(buffers, batch_bytes, dtype=torch.uint8)
+        if workers and batch_bytes and system.CAN_FORK:
+            # Forks inherit memory without a name, which takes nothing of a container's small /dev/shm.
+            unnamed = mmap.mmap(-1, buffers * batch_bytes)
+            memory_NX = torch.frombuffer(unnamed, dtype=torch.uint8).view(buffers, batch_bytes)
+        elif workers and batch_bytes:
             with workers_watched():
                 memory_NX.share_memory_()
         self._pin = pin and device.type == "cuda"
@@ -149,13 +154,10 @@ class Loader(Generic[ItemT]):
     def _collated(self, batch: "_PackedBatch") -> Any:
         bytes_X = self._buffers.send(batch.buffer, batch.used)
 
-        def stacked(clips: Sequence[Packed | Keypoints], **_: object) -> Tensor:
+        def stacked(clips: Sequence[Packed | Undrawn], **_: object) -> Tensor:
             return unpacked(clips, bytes_X)
 
-        by_type: dict[Any, Callable[..., Any]] = default_collate_fn_map | {
-            Packed: stacked,
-            Keypoints: stacked,
-        }
+        by_type: dict[Any, Callable[..., Any]] = default_collate_fn_map | {Packed: stacked, Undrawn: stacked}
         collated = collate(batch.items, collate_fn_map=by_type)
         return _replaced(collated, Tensor, _pinned) if self._pin else collated
 
@@ -204,6 +206,12 @@ class _Packing(Dataset[_PackedBatch | CoConError]):
         return _PackedBatch(_replaced(items, Tensor, Tensor.numpy), buffer, packer.used)
 
 
+def as_a_worker(dataset: CutClips[Any]) -> Callable[[Key], bytes]:
+    """Return a function that does all the work of a worker for one item, so that this can be timed."""
+    packing = _Packing(dataset, torch.empty(1, dataset.item_bytes, dtype=torch.uint8))
+    return lambda key: pickle.dumps(packing[[key], 0])
+
+
 def _unchanged(batch: ItemT) -> ItemT:
     return batch
 
@@ -231,7 +239,9 @@ def workers_watched() -> Iterator[None]:
         text = "\n".join(str(part) for part in (error.__cause__, error) if part is not None)
         dead = _DEAD_WORKER.search(text)
         if _OUT_OF_SHARED_MEMORY.search(text):
-            raise _shared_memory_error("there is too little shared memory for the workers") from error
+            raise WorkerError(
+                "there is too little shared memory for the workers", "lower workers, to 0 if need be"
+            ) from error
         if dead is None:
             raise
         what_happened = dead[1].split(". ")[0].rstrip(". ")
@@ -241,43 +251,14 @@ def workers_watched() -> Iterator[None]:
         ) from error
 
 
-def number_of_workers(
-    wanted: Workers, device: torch.device, batch_bytes: int, *, at_most: bool = False
-) -> int:
+def number_of_workers(wanted: Workers, device: torch.device) -> int:
     """Return how many worker processes should load data for a process that computes on a device.
 
-    ``auto`` means as many as the process has threads on a GPU, but for the one that launches kernels, at most
-    :data:`MOST_WORKERS`, and no more than shared memory suffices for; none on a CPU, whose threads compute.
-
-    Args:
-        wanted: the configured number, or ``auto``.
-        device: where the process computes.
-        batch_bytes: the size of a loader's buffer.
-        at_most: whether fewer workers than wanted are acceptable.
-
-    Raises:
-        WorkerError: the batches that the wanted workers prefetch do not fit into the free space of
-            /dev/shm, and fewer workers are not acceptable.
+    ``auto`` means as many as the process has threads on a GPU, but for the one that launches kernels, and at
+    most :data:`MOST_WORKERS`; none on a CPU, whose threads compute.
     """
     automatic = min(torch.get_num_threads() - 1, MOST_WORKERS) if device.type == "cuda" else 0
-    workers = automatic if wanted == "auto" else wanted
-    if not workers or not _SHARED_MEMORY.is_dir():
-        return workers
-    buffer_bytes = batch_bytes * int(os.environ.get("LOCAL_WORLD_SIZE", "1"))
-    needed = (_PREFETCHED * workers + _ARRIVED) * buffer_bytes
-    status = os.statvfs(_SHARED_MEMORY)
-    free = status.f_bavail * status.f_frsize
-    if needed <= free:
-        return workers
-    message = (
-        f"{workers} workers load up to {needed / 2**20:.0f} MiB in advance, "
-        f"and {_SHARED_MEMORY} has {free / 2**20:.0f} MiB free"
-    )
-    if wanted != "auto" and not at_most:
-        raise _shared_memory_error(message)
-    fitting = max(0, (free // buffer_bytes - _ARRIVED) // _PREFETCHED)
-    log.warning("%s; %d are used. A container can have more (docker run --shm-size=8g)", message, fitting)
-    return fitting
+    return automatic if wanted == "auto" else wanted
 
 
 def clip_bytes(clip: Clip, shards: ShardSet, is_resized: bool = False) -> int:
@@ -289,16 +270,10 @@ def clip_bytes(clip: Clip, shards: ShardSet, is_resized: bool = False) -> int:
         is_resized: whether its crops may have another size than the encoder sees.
     """
     view = view_named(shards.view)
-    if not view.is_picture or (not is_resized and all(shard.codec == "keypoints" for shard in shards.shards)):
+    if not view.is_picture or all(shard.codec == "keypoints" for shard in shards.shards):
         return 0
     final_bytes = clip.frames * crop_size(clip, view.name) ** 2 * view.channels
     return LARGEST_CROP * final_bytes if is_resized else final_bytes
-
-
-def _shared_memory_error(message: str) -> WorkerError:
-    return WorkerError(
-        message, "give the container more (docker run --shm-size=8g), or lower workers, to 0 if need be"
-    )
 
 
 def _init_worker(level: int, number: int) -> None:

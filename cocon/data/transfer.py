@@ -21,7 +21,7 @@ from cocon.data.cutouts import Cutout, Keypoints
 from cocon.machine.host_to_device import sent
 from cocon.shards.format import KEYPOINT_SHAPE
 
-#: A crop with more than so many times its final pixels is scaled by the worker, which bounds the buffers.
+#: A picture with more than so many times its final pixels is scaled by the worker, which bounds the buffers.
 LARGEST_CROP = 2
 
 
@@ -45,6 +45,24 @@ class Packed:
         return slice(self.offset, self.offset + math.prod(self.shape))
 
 
+@dataclass(frozen=True)
+class Undrawn:
+    """A crop of pose, which needs no buffer.
+
+    Attributes:
+        keypoints: those of its frames, whose heatmaps have the size of the crop.
+        size: the side of the square that the heatmaps are scaled to, px.
+    """
+
+    keypoints: Keypoints
+    size: int
+
+    @property
+    def is_scaled(self) -> bool:
+        """Whether the crop has another size than the result."""
+        return (self.keypoints.height, self.keypoints.width) != (self.size, self.size)
+
+
 class Packer:
     """Fills a buffer of bytes with one crop after another.
 
@@ -56,13 +74,13 @@ class Packer:
         self._buffer = buffer.numpy()
         self.used = 0
 
-    def pack(self, cutout: Cutout) -> Packed | Keypoints:
+    def pack(self, cutout: Cutout) -> Packed | Undrawn:
         """Write a clip into the buffer and return its place. Of pose, return the keypoints instead."""
         frames = cutout.frames
         crop = cutout.crop
-        if isinstance(frames, Keypoints) and not cutout.is_scaled:
-            return frames[cutout.rows_T].cropped(crop)
-        if isinstance(frames, Keypoints) or crop.height * crop.width > LARGEST_CROP * cutout.size**2:
+        if isinstance(frames, Keypoints):
+            return Undrawn(frames[cutout.rows_T].cropped(crop), cutout.size)
+        if crop.height * crop.width > LARGEST_CROP * cutout.size**2:
             return self.pack(Cutout.whole(cutout.pixels()))
         part_FHWC = crop.of(frames)
         packed = Packed(self.used, (len(cutout.rows_T), *part_FHWC.shape[1:]), cutout.size)
@@ -129,17 +147,18 @@ def _unpin(memory: Tensor, stream: torch.cuda.Stream, owner: int) -> None:
         torch.cuda.cudart().cudaHostUnregister(memory.data_ptr())
 
 
-def unpacked(clips: Sequence[Packed | Keypoints], bytes_X: Tensor) -> Tensor:
+def unpacked(clips: Sequence[Packed | Undrawn], bytes_X: Tensor) -> Tensor:
     """Return clips as ``uint8`` (B, T, C, size, size), channels last, on the device that has their buffer."""
-    of_pose = [clip for clip in clips if isinstance(clip, Keypoints)]
+    of_pose = [clip.keypoints for clip in clips if isinstance(clip, Undrawn) and not clip.is_scaled]
     if len(of_pose) == len(clips) and len({clip.sigma for clip in of_pose}) == 1:
         return _heatmaps(of_pose, bytes_X.device).permute(0, 1, 4, 2, 3)
     squares = []
     for clip in clips:
-        if isinstance(clip, Keypoints):
-            squares.append(_heatmaps([clip], bytes_X.device)[0])
+        if isinstance(clip, Undrawn):
+            crop_THWC = _heatmaps([clip.keypoints], bytes_X.device)[0]
         else:
-            squares.append(_squares(bytes_X[clip.place].view(clip.shape), clip.size))
+            crop_THWC = bytes_X[clip.place].view(clip.shape)
+        squares.append(_squares(crop_THWC, clip.size))
     return torch.stack(squares).permute(0, 1, 4, 2, 3)
 
 

@@ -22,7 +22,7 @@ from cocon.config.keys_read import Learning
 from cocon.config.schema import Finetune, Recipe
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset, Clips
-from cocon.data.loader import CutClips, workers_watched
+from cocon.data.loader import CutClips, as_a_worker, workers_watched
 from cocon.data.signal_clips import open_view
 from cocon.errors import ShardError
 from cocon.evaluation.finetune import ClassifierTrainer
@@ -237,7 +237,7 @@ def _infer(frames: ShardSet, videos: Sequence[str], settings: StepSettings, devi
 
 def _with_loading(computing: float, clips: CutClips[Any], workers: int) -> float:
     """Add the loading to a clip's seconds. It is timed apart, since workers load the first steps ahead."""
-    load = clips.read if workers else clips.__getitem__  # workers leave the drawing and scaling to the device
+    load = as_a_worker(clips) if workers else clips.__getitem__
     load((0, 0))  # the first clip opens the files
     began = perf_counter()
     for number in range(_LOADED_CLIPS):

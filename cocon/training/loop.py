@@ -165,7 +165,7 @@ class Loop(Optimisation[BatchT]):
             runs=runs,
         )
         batch_bytes = batch_size * clips.item_bytes if isinstance(clips, CutClips) else 0
-        workers = number_of_workers(settings.workers, world.device, batch_bytes)
+        workers = number_of_workers(settings.workers, world.device)
         self.workers = min(workers, steps * accumulate * batches_per_loss)
         batches = _SplitBatches(self.order, batch_size)
         self.loader = Loader(

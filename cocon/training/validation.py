@@ -9,7 +9,7 @@ import torch
 from torch import Tensor
 
 from cocon.data.clips import ClipDataset, Clips
-from cocon.data.loader import Loader, number_of_workers
+from cocon.data.loader import Loader
 from cocon.data.order import fixed_batches
 from cocon.machine.distributed import alone
 from cocon.training.loop import Loop
@@ -54,6 +54,6 @@ def _batches_by_loss(
     ]
     keys = list(chain.from_iterable(zip(*keys_by_position, strict=True)))
     batch_bytes = loop.batch_size * clips.item_bytes
-    workers = number_of_workers(min(loop.workers, len(keys)), loop.world.device, batch_bytes, at_most=True)
+    workers = min(loop.workers, len(keys))
     loader = Loader(clips, keys, batch_bytes, loop.world.device, workers=workers, once=True)
     return in_groups(loader, len(positions))

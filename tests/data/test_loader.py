@@ -5,7 +5,6 @@ import sys
 import weakref
 from collections.abc import Callable
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any, NamedTuple
 from unittest.mock import Mock
 
@@ -14,7 +13,7 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from cocon.data import loader as module
+from cocon import system
 from cocon.data.loader import Loader, WorkerError, number_of_workers, workers_watched
 from cocon.data.order import EpochBatches, fixed_batches
 from cocon.data.training_videos import steps_per_epoch
@@ -55,11 +54,6 @@ def collect_garbage(number: int) -> None:
     gc.collect()
 
 
-def shared_memory(patch: pytest.MonkeyPatch, megabytes: int) -> None:
-    patch.setattr(module, "_SHARED_MEMORY", Path())
-    patch.setattr(os, "statvfs", lambda path: SimpleNamespace(f_bavail=megabytes * 256, f_frsize=4096))
-
-
 def take_all(make: Callable[[int], Any] | None, batches: Any, workers: int) -> list[Any]:
     return list(Loader(Items(make), batches, workers=workers))
 
@@ -80,12 +74,12 @@ def test_an_error_of_the_data_set_arrives_as_it_is(workers: int) -> None:
     assert (error.value.message, error.value.hint) == ("video 3 is damaged", "extract it again")
 
 
-def test_too_little_shared_memory(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_too_little_shared_memory_without_fork(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(system, "CAN_FORK", False)
     refusal = RuntimeError("unable to allocate shared memory(shm) for file </torch_7_1_0>: No space left")
     monkeypatch.setattr(Tensor, "share_memory_", Mock(side_effect=refusal))
     with pytest.raises(WorkerError, match="too little shared memory for the workers") as error:
-        take_all(None, BATCHES, 1)
-    assert "--shm-size" in error.value.hint
+        Loader(Items(), BATCHES, batch_bytes=100, workers=1)
     assert "lower workers" in error.value.hint
 
 
@@ -123,19 +117,6 @@ def test_other_errors_stay_what_they_are() -> None:
         raise RuntimeError("shapes differ")
 
 
-def test_said_before_anything_is_loaded(monkeypatch: pytest.MonkeyPatch) -> None:
-    """16 clips of 40 frames of 128 px in colour are 30 MiB; each process has two such buffers."""
-    size, cpu = 30 << 20, torch.device("cpu")
-    shared_memory(monkeypatch, 128)
-    assert [number_of_workers(workers, cpu, size) for workers in (0, 1)] == [0, 1]
-    with pytest.raises(WorkerError, match=r"load up to 300 MiB in advance, and \S+ has 128 MiB free"):
-        number_of_workers(4, cpu, size)
-    assert number_of_workers(4, cpu, size, at_most=True) == 1
-    monkeypatch.setenv("LOCAL_WORLD_SIZE", "2")
-    with pytest.raises(WorkerError, match="load up to 600 MiB"):
-        number_of_workers(4, cpu, size)
-
-
 @pytest.mark.parametrize("once", [True, False])
 def test_workers_end_with_batches_that_are_loaded_once(once: bool) -> None:
     before = set(multiprocessing.active_children())
@@ -145,30 +126,14 @@ def test_workers_end_with_batches_that_are_loaded_once(once: bool) -> None:
 
 
 @pytest.mark.parametrize(
-    ("device", "threads", "megabytes", "count"),
-    [
-        ("cpu", 8, 4000, 0),
-        ("cuda", 1, 4000, 0),
-        ("cuda", 8, 4000, 7),
-        ("cuda", 64, 4000, 16),
-        ("cuda", 8, 128, 1),
-        ("cuda", 8, 32, 0),
-    ],
+    ("device", "threads", "count"), [("cpu", 8, 0), ("cuda", 1, 0), ("cuda", 8, 7), ("cuda", 64, 16)]
 )
-def test_as_many_workers_as_there_are_threads_and_room_for(
-    monkeypatch: pytest.MonkeyPatch,
-    caplog: pytest.LogCaptureFixture,
-    device: str,
-    threads: int,
-    megabytes: int,
-    count: int,
+def test_as_many_workers_as_there_are_threads_for(
+    monkeypatch: pytest.MonkeyPatch, device: str, threads: int, count: int
 ) -> None:
-    shared_memory(monkeypatch, megabytes)
     monkeypatch.setattr(torch, "get_num_threads", lambda: threads)
-    assert number_of_workers("auto", torch.device(device), 30 << 20) == count
-    reduced = [f"{megabytes} MiB free; {count} are used"] if megabytes < 200 else []
-    assert [text for text in reduced if text not in caplog.text] == []
-    assert len(caplog.records) == len(reduced)
+    assert number_of_workers("auto", torch.device(device)) == count
+    assert number_of_workers(3, torch.device(device)) == 3
 
 
 def test_all_videos_come_in_time() -> None:

@@ -1,15 +1,19 @@
 """What a loader brings to a device is what the data set gives item by item."""
 
+import pickle
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 import torch
 from torch import Tensor
 
+from cocon import system
 from cocon.data.cropping import Crop
 from cocon.data.cutouts import Cutout, Keypoints, best_crop
-from cocon.data.loader import CutClips, Loader
+from cocon.data.loader import CutClips, Loader, as_a_worker
 from cocon.data.order import Key
-from cocon.data.transfer import LARGEST_CROP, Packer
+from cocon.data.transfer import LARGEST_CROP, Packed
 from cocon.shards.codecs import render_heatmaps
 
 HEIGHT, WIDTH, SIZE = 30, 40, 16
@@ -34,7 +38,7 @@ def heatmaps(frames: list[np.ndarray]) -> np.ndarray:
 class Cutouts(CutClips[dict[str, Tensor]]):
     """Random clips of every kind that travels in its own way."""
 
-    item_bytes = len(ROWS) * SIZE**2 * (3 + LARGEST_CROP * (3 + 17))
+    item_bytes = len(ROWS) * SIZE**2 * 3 * (1 + LARGEST_CROP)
 
     def read(self, key: Key) -> dict:
         generator = np.random.default_rng(key)
@@ -66,10 +70,25 @@ def test_batches_are_the_items_also_after_their_buffers_were_used_again(device: 
             torch.testing.assert_close(found_BTCHW.cpu(), expected_BTCHW, rtol=0, atol=int(device == "cuda"))
 
 
-def test_pose_takes_no_room_in_a_buffer() -> None:
-    packer = Packer(torch.empty(0, dtype=torch.uint8))
-    assert packer.pack(Cutouts().read((0, 2))["pose"]).shape == (len(ROWS), SIZE, SIZE, 17)
-    assert packer.used == 0
+@pytest.mark.skipif(not system.CAN_FORK, reason="other workers get their buffers by a name")
+def test_forked_workers_need_no_file_of_shared_memory(monkeypatch: pytest.MonkeyPatch) -> None:
+    for method in ("_share_fd_cpu_", "_share_filename_cpu_"):
+        monkeypatch.setattr(torch.UntypedStorage, method, Mock(side_effect=RuntimeError("No space left")))
+    clips = Cutouts()
+    (batch,) = Loader(clips, [[(0, 1)]], clips.item_bytes, workers=1)
+    assert torch.equal(batch["pictures"][0], clips[0, 1]["pictures"])
+
+
+@pytest.mark.parametrize("number", range(4))
+def test_a_worker_packs_pictures_and_draws_no_pose(monkeypatch: pytest.MonkeyPatch, number: int) -> None:
+    monkeypatch.setattr(Keypoints, "drawn", Mock(side_effect=AssertionError))
+    batch = pickle.loads(as_a_worker(Cutouts())((0, number)))
+    (item,) = batch.items
+    assert [kind for kind, clip in item.items() if isinstance(clip, Packed)] == [
+        "pictures",
+        "resized pictures",
+    ]
+    assert batch.used == item["resized pictures"].place.stop
 
 
 @pytest.mark.parametrize("seed", range(5))

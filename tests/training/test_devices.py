@@ -43,7 +43,7 @@ def test_a_gpu_has_a_loader_for_each_further_core_of_its_job(monkeypatch: pytest
     before = torch.get_num_threads()
     try:
         with world("cuda") as here:
-            assert number_of_workers("auto", here.device, batch_bytes=0) == 12
+            assert number_of_workers("auto", here.device) == 12
     finally:
         torch.set_num_threads(before)
 

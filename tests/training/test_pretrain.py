@@ -1,18 +1,15 @@
 import dataclasses
 import math
-import os
 import shutil
 import signal
 from copy import deepcopy
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
 import torch
 from safetensors.torch import load_file
 
-from cocon.data import loader
 from cocon.errors import CheckpointError, CoConError, ConfigError, DatasetError, ShardError
 from cocon.registry.views import REGISTRY
 from cocon.training import best_epoch, probe, state, switches
@@ -396,16 +393,6 @@ def test_two_at_once_are_refused_but_not_two_runs(job: Job, monkeypatch: pytest.
     monkeypatch.setattr(state, "PATIENCE", 0.0)
     spy(monkeypatch, "fit", meanwhile)
     assert len(run(job())) == len(read_log(job("other").log))
-
-
-def test_workers_without_shared_memory_are_refused_at_the_start(
-    job: Job, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    monkeypatch.setattr(loader, "_SHARED_MEMORY", tmp_path)
-    monkeypatch.setattr(os, "statvfs", lambda path: SimpleNamespace(f_bavail=0, f_frsize=1))
-    with pytest.raises(loader.WorkerError, match="load up to 0 MiB in advance"):
-        run(job(workers=1))
-    assert not list(job().state.iterdir())
 
 
 def test_frames_smaller_than_the_crop_are_refused_at_the_start(job: Job) -> None:

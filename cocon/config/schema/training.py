@@ -33,7 +33,7 @@ class Running(Section):
     workers: Workers = Field(
         "auto",
         description="processes that load data; with 0, the training process does it; auto is 0 on a CPU, "
-        "and on a GPU one less than the threads, if shared memory suffices",
+        "and on a GPU one less than the threads",
     )
     cache_megabytes: int = Field(
         1000, ge=0, description="memory for decoded frames, MB, of all workers together; 0: decode every time"

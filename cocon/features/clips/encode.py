@@ -246,7 +246,7 @@ def apply_to_windows(
         windows.batches,
         windows.batch_bytes,
         device,
-        workers=number_of_workers(workers, device, windows.batch_bytes, at_most=True),
+        workers=number_of_workers(workers, device),
         pin=True,
         once=True,
     )
