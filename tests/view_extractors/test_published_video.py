@@ -217,8 +217,9 @@ def test_a_processor_with_amx_computes_in_bfloat16(models: Models, monkeypatch: 
         half([clip])
 
 
-def test_clips_that_wait_share_batches_which_shrink_until_they_fit() -> None:
+def test_clips_that_wait_share_batches_which_shrink_until_they_fit(monkeypatch: pytest.MonkeyPatch) -> None:
     batches = []
+    monkeypatch.setattr(torch.cuda, "empty_cache", lambda: batches.append("emptied"))
     has_begun = threading.Event()
     all_are_queued = threading.Event()
 
@@ -237,8 +238,8 @@ def test_clips_that_wait_share_batches_which_shrink_until_they_fit() -> None:
     too_large = queue.submit(np.zeros(3))
     all_are_queued.set()
     assert [result.result() for result in results] == list(range(10))
-    assert batches == [1, 4, 4, 1]
     assert isinstance(too_large.exception(), torch.OutOfMemoryError)
+    assert batches == [1, "emptied", 4, 4, 1]
 
 
 def extracted(videos: Path, model: str, device: str, precision: str) -> Shard:

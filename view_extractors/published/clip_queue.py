@@ -1,5 +1,6 @@
 """Gathers the clips of consecutive videos into batches for a GPU."""
 
+import sys
 from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -55,8 +56,11 @@ class ClipQueue:
         while batch := clips[len(results) : len(results) + self._batch_size]:
             try:
                 results.extend(self._encode(batch))
+                continue
             except RuntimeError as error:
                 if len(batch) == 1 or not is_out_of_memory(error):
                     raise
-                self._batch_size = len(batch) // 2
+            # The exception has been released by now, and with it the memory of the failed call.
+            self._batch_size = len(batch) // 2
+            sys.modules["torch"].cuda.empty_cache()
         return results
