@@ -72,7 +72,8 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     # 8000, or 16000 per GPU [integer ≥ 1 or null]
     memory_mb: null
   features:  # Resources for computing features.
-    # as in jobs.extract: runtime_minutes, threads, memory_mb
+    # as in jobs.pretrain_stage1: pin_memory, threads, memory_mb
+    runtime_minutes: 240
     # processes that decode frames; with 0, the main process does it; auto is 0 on a CPU, and on a GPU one less than the
     # threads [integer ≥ 0 or auto]
     workers: auto

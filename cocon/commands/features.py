@@ -61,6 +61,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--fill-caches", nargs="+", default=[], help=argparse.SUPPRESS)
     add("--settings", default="{}", help="JSON or a file: clip, mirror, learn_direction")
     add("--amp", choices=("auto", "off"), default="auto", help="auto: half precision on a GPU")
+    add("--no-pin-memory", action="store_true", help="use no page-locked memory for copies to a GPU")
     add_batch_size(parser)
     add_workers(parser)
     add_device(parser)
@@ -176,10 +177,12 @@ def _encoded(
 ) -> Features:
     """Return the features by a trained network, which ``encoder`` loads at its first call."""
     from cocon.features.clips.encode import encode_videos
+    from cocon.machine.host_to_device import Pinning
     from cocon.models.foreign import clip_for
     from cocon.training.devices import world
 
     network, info = encoder()
+    Pinning.is_on = not args.no_pin_memory
     with world(args.device, args.threads) as process:
         return encode_videos(
             network,

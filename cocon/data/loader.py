@@ -29,6 +29,7 @@ from cocon.data.cutouts import Cutout
 from cocon.data.order import Key
 from cocon.data.transfer import LARGEST_CROP, Buffers, Packed, Packer, Undrawn, unpacked
 from cocon.errors import CoConError
+from cocon.machine.host_to_device import Pinning, pinned
 from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
@@ -80,13 +81,14 @@ def _as_tensor(cutout: Cutout) -> Tensor:
 class Loader(Generic[ItemT]):
     """Loads batches in worker processes, in order. Their cutouts arrive on the device, as ``uint8`` clips.
 
+    For a GPU the batches are in pinned memory, unless that is turned off.
+
     Args:
         dataset: the data set. Its method ``__getitems__``, if it has one, reads the items of a batch.
         batches: the keys of each batch.
         batch_bytes: the most bytes that the cutouts of a batch take.
         device: where the clips go. Other tensors stay on the host.
         workers: processes that load; 0: this one.
-        pin: lock the pages of the batches, so that a GPU copies one while it computes another.
         once: the batches are loaded once: the workers end with them.
 
     Raises:
@@ -101,7 +103,6 @@ class Loader(Generic[ItemT]):
         device: torch.device = _CPU,
         *,
         workers: int = 0,
-        pin: bool = False,
         once: bool = False,
     ) -> None:
         buffers = _PREFETCHED * workers + _ARRIVED
@@ -113,7 +114,7 @@ class Loader(Generic[ItemT]):
         elif workers and batch_bytes:
             with workers_watched():
                 memory_NX.share_memory_()
-        self._pin = pin and device.type == "cuda"
+        self._pin = Pinning.is_on and device.type == "cuda"
         self._buffers = Buffers(memory_NX, device)
         self._must_start_workers = workers > 0
         self._loader: DataLoader[Any] = DataLoader(
@@ -159,11 +160,7 @@ class Loader(Generic[ItemT]):
 
         by_type: dict[Any, Callable[..., Any]] = default_collate_fn_map | {Packed: stacked, Undrawn: stacked}
         collated = collate(batch.items, collate_fn_map=by_type)
-        return _replaced(collated, Tensor, _pinned) if self._pin else collated
-
-
-def _pinned(x: Tensor) -> Tensor:
-    return x if x.is_cuda else x.pin_memory()
+        return _replaced(collated, Tensor, pinned) if self._pin else collated
 
 
 class _Requests:

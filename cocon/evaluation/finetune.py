@@ -325,6 +325,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
             shards, labels, clip, seed=job.seed, cache_bytes=cache_bytes, as_authors=classifier.as_authors
         )
         if settings.head == "probe":
+            Switches.of(settings, device).apply(classifier, device)  # they hold for its loader too
             start_from_probe(classifier, clips, shards, settings, device, balanced=balanced)
     # A stored description that lacks a key was trained with this value of it.
     unrecorded = training_settings(type(settings)())

@@ -5,14 +5,51 @@ launches the next operation. This applies to a copy from memory that is not pinn
 ``x.new_tensor([...])`` on a GPU is such a copy.
 """
 
-from collections.abc import Hashable, Mapping
+import contextlib
+import logging
+from collections.abc import Hashable, Iterator, Mapping
 from functools import cache
 from typing import TypeVar
 
 import torch
 from torch import Tensor
 
+from cocon.machine.gpu.errors import first_line
+
+log = logging.getLogger(__name__)
 KeyT = TypeVar("KeyT", bound=Hashable)
+
+
+class Pinning:
+    """Whether this process pins memory of the host. ``pin_memory: false`` or a refusal turns that off."""
+
+    is_on = True
+
+
+@contextlib.contextmanager
+def _unless_refused() -> Iterator[None]:
+    """Go on without pinned memory if the system refuses it, as WSL may."""
+    try:
+        yield
+    except RuntimeError as error:
+        Pinning.is_on = False
+        log.warning("pinned memory was refused (%s); copies are slower without it", first_line(error))
+
+
+def pinned(x: Tensor) -> Tensor:
+    """Return a tensor of the host in pinned memory, if that is to be had; one of a GPU stays as it is."""
+    if Pinning.is_on and not x.is_cuda:
+        with _unless_refused():
+            return x.pin_memory()
+    return x
+
+
+def empty_on_host(shape: tuple[int, ...], dtype: torch.dtype, device: torch.device) -> Tensor:
+    """Allocate memory of the host that a device is to read or write; for a GPU it is :func:`pinned`."""
+    if Pinning.is_on and device.type == "cuda":
+        with _unless_refused():
+            return torch.empty(shape, dtype=dtype, pin_memory=True)
+    return torch.empty(shape, dtype=dtype)
 
 
 def sent(x: Tensor, device: torch.device) -> Tensor:
@@ -20,7 +57,7 @@ def sent(x: Tensor, device: torch.device) -> Tensor:
     if x.device == device:
         return x
     if device.type == "cuda":
-        x = x.pin_memory()
+        x = pinned(x)
     return x.to(device, non_blocking=True)
 
 
@@ -46,9 +83,12 @@ class PendingCopy:
     """
 
     def __init__(self, values: Tensor) -> None:
-        self._host = values.to("cpu", non_blocking=True)
         self._copied: torch.cuda.Event | None = None
-        if values.device.type == "cuda":
+        if values.device.type != "cuda":
+            self._host = values.to("cpu", non_blocking=True)
+        else:  # `to` would pin its result in any case
+            self._host = empty_on_host(values.shape, values.dtype, values.device)
+            self._host.copy_(values, non_blocking=True)
             self._copied = torch.cuda.Event()
             self._copied.record(torch.cuda.current_stream(values.device))
 

@@ -168,9 +168,7 @@ class Loop(Optimisation[BatchT]):
         workers = number_of_workers(settings.workers, world.device)
         self.workers = min(workers, steps * accumulate * batches_per_loss)
         batches = _SplitBatches(self.order, batch_size)
-        self.loader = Loader(
-            clips, batches, batch_bytes, world.device, workers=self.workers, pin=self.switches.pinned
-        )
+        self.loader = Loader(clips, batches, batch_bytes, world.device, workers=self.workers)
 
         self.meter = EpochMeter(self.reporter, self.loggers)
         self.rows: list[Row] = []

@@ -15,6 +15,7 @@ from torch import nn
 from cocon.config.schema import Pretraining, Training
 from cocon.errors import ConfigError
 from cocon.machine.gpu.check import Precision
+from cocon.machine.host_to_device import Pinning
 
 log = logging.getLogger(__name__)
 
@@ -51,13 +52,12 @@ class Switches:
         """
         gpu = device.type != "cpu"
         amp = settings.amp
-        if gpu and not Precision.half:
+        if (gpu and not Precision.half) or (amp == "auto" and not gpu):
             amp = "off"
-        elif amp == "auto":
-            amp = "bf16" if gpu and _has_bf16(device) else "off"
-        elif amp == "bf16" and not _has_bf16(device):
-            _say_no_bf16("GPU" if gpu else "processor")
-            amp = "off"
+        elif amp in ("auto", "bf16"):
+            amp = "bf16" if _has_bf16(device) else "off"
+            if amp == "off":
+                _say_no_bf16(device)
         if settings.compile and amp != "off" and not gpu:
             raise ConfigError(
                 f"compile and amp '{amp}' cannot be combined on a CPU: oneDNN's gradients are wrong",
@@ -94,6 +94,7 @@ class Switches:
         if device.type == "cuda":
             torch.backends.cuda.matmul.allow_tf32 = self.tf32
             torch.backends.cudnn.allow_tf32 = self.tf32
+            Pinning.is_on = self.pinned
         if self.channels_last_3d:
             for parameter in network.parameters():
                 if parameter.dim() in (4, 5):
@@ -125,8 +126,16 @@ def allow_compilations(config: Any) -> None:
 
 
 @functools.cache  # once in a process
-def _say_no_bf16(device: str) -> None:
-    log.info("computing in float32: this %s has no instructions for bf16", device)
+def _say_no_bf16(device: torch.device) -> None:
+    if device.type == "cpu":
+        log.info("computing in float32: this processor has no instructions for bf16")
+        return
+    has_tensor_cores = torch.cuda.get_device_capability(device) >= (7, 0)
+    log.info(
+        "computing in float32: this GPU has no instructions for bf16. With `amp: fp16` in the recipe, the "
+        "activations would take about half the memory%s; its accuracy has not been measured",
+        ", and convolutions would use any tensor cores" if has_tensor_cores else "",
+    )
 
 
 def _has_bf16(device: torch.device) -> bool:

@@ -14,6 +14,7 @@ from cocon.data.cutouts import Cutout, Keypoints, best_crop
 from cocon.data.loader import CutClips, Loader, as_a_worker
 from cocon.data.order import Key
 from cocon.data.transfer import LARGEST_CROP, Packed
+from cocon.machine.host_to_device import Pinning
 from cocon.shards.codecs import render_heatmaps
 
 HEIGHT, WIDTH, SIZE = 30, 40, 16
@@ -56,12 +57,13 @@ class Cutouts(CutClips[dict[str, Tensor]]):
 
 @pytest.mark.parametrize("workers", [0, 2])
 @pytest.mark.parametrize("device", ["cpu", GPU])
-def test_batches_are_the_items_also_after_their_buffers_were_used_again(device: str, workers: int) -> None:
+def test_batches_are_the_items_also_after_their_buffers_were_used_again(
+    monkeypatch: pytest.MonkeyPatch, device: str, workers: int
+) -> None:
+    monkeypatch.setattr(Pinning, "is_on", True)
     clips = Cutouts()
     keys = [[(epoch, number) for number in range(4)] for epoch in range(14)] + [[(0, 0)]]  # it shows nobody
-    loader = Loader(
-        clips, keys, 4 * clips.item_bytes, torch.device(device), workers=workers, pin=device == "cuda"
-    )
+    loader = Loader(clips, keys, 4 * clips.item_bytes, torch.device(device), workers=workers)
     next(iter(loader))  # an epoch that is given up
     for batch, of_batch in zip(list(loader), keys, strict=True):
         for kind, found_BTCHW in batch.items():

@@ -11,6 +11,7 @@ from torch import nn
 from cocon.config.keys_read import pretraining_settings, training_settings
 from cocon.config.schema import Finetune, Pretraining, Recipe, Training
 from cocon.errors import ConfigError
+from cocon.machine.host_to_device import Pinning
 from cocon.registry.views import VIEWS
 from cocon.training.pretrain import hardware
 from cocon.training.switches import Switches, _say_no_bf16, allow_compilations
@@ -82,6 +83,33 @@ def test_a_recipe_with_bf16_computes_in_it_where_the_processor_can(
     assert caplog.messages == ["computing in float32: this processor has no instructions for bf16"]
 
 
+@pytest.mark.parametrize(
+    ("capability", "amp", "gains"),
+    [
+        ((7, 5), "auto", ["memory", "tensor cores"]),
+        ((7, 0), "bf16", ["memory", "tensor cores"]),
+        ((6, 1), "auto", ["memory"]),
+        ((7, 5), "fp16", []),
+        ((7, 5), "off", []),
+        ((8, 6), "auto", []),
+    ],
+)
+def test_a_card_without_bf16_says_what_fp16_would_give_it(
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+    capability: tuple[int, int],
+    amp: str,
+    gains: list[str],
+) -> None:
+    caplog.set_level("INFO")
+    monkeypatch.setattr(torch.cuda, "get_device_capability", lambda device: capability)
+    _say_no_bf16.cache_clear()
+    for device in (CPU, GPU, GPU):
+        Switches.of(Training(amp=amp), device)
+    assert caplog.text.count("`amp: fp16`") == bool(gains)
+    assert [gain for gain in ("memory", "tensor cores") if gain in caplog.text] == gains
+
+
 def test_compiled_and_rounded_is_refused_on_a_cpu() -> None:
     with pytest.raises(ConfigError, match="cannot be combined on a CPU"):
         Switches.of(Training(compile=True, amp="bf16"), CPU)
@@ -120,8 +148,9 @@ def test_layout_of_weights() -> None:
 
 
 @pytest.fixture
-def precision() -> Iterator[None]:
-    """As it was before, for products and convolutions."""
+def precision(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """As it was before, for products and convolutions; and so is the pinning."""
+    monkeypatch.setattr(Pinning, "is_on", Pinning.is_on)
     before = torch.backends.cuda.matmul.allow_tf32, torch.backends.cudnn.allow_tf32
     yield
     torch.backends.cuda.matmul.allow_tf32, torch.backends.cudnn.allow_tf32 = before

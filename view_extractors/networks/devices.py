@@ -156,7 +156,9 @@ def host_bytes(shape: tuple[int, ...], device: torch.device) -> torch.Tensor:
     """
     import torch
 
-    return torch.empty(shape, dtype=torch.uint8, pin_memory=device.type == "cuda")
+    from cocon.machine.host_to_device import empty_on_host
+
+    return empty_on_host(shape, torch.uint8, device)
 
 
 def stacked_on(pictures: Sequence[np.ndarray], device: torch.device) -> torch.Tensor:

@@ -6,7 +6,7 @@ from pydantic import Field
 
 from cocon.config.schema.base import Fraction, PositiveInt, Section
 from cocon.config.schema.extraction import MAX_FAILED_FRACTION
-from cocon.config.schema.training import Probing, Running, Workers
+from cocon.config.schema.training import PinMemory, Probing, Running, Workers
 
 RuntimeMinutes = Annotated[
     PositiveInt,
@@ -131,6 +131,7 @@ class FeaturesJob(GpuJob):
         description="processes that decode frames; with 0, the main process does it; auto is 0 on a CPU, "
         "and on a GPU one less than the threads",
     )
+    pin_memory: PinMemory = True
     batch_size: PositiveInt = Field(16, description="windows per forward pass")
     amp: Literal["auto", "off"] = Field(
         "auto", description="auto: a GPU computes in half precision, which rounds like TF32 (10 bits)"

@@ -11,6 +11,9 @@ _LENGTHS = {"epochs", "steps"}
 
 #: The number of processes that load data.
 Workers = Annotated[int, Field(ge=0)] | Literal["auto"]
+PinMemory = Annotated[
+    bool, Field(description="batches are in page-locked memory, so that copies to the GPU are asynchronous")
+]
 
 
 class Running(Section):
@@ -46,9 +49,7 @@ class Running(Section):
         description="a GPU rounds the inputs of float32 multiplications to 10 bits (TF32), and is faster",
     )
     fused_optimiser: bool = Field(True, description="on a GPU a step of the optimiser is one kernel")
-    pin_memory: bool = Field(
-        True, description="batches are in page-locked memory, so that copies to the GPU are asynchronous"
-    )
+    pin_memory: PinMemory = True
 
 
 class Probing(Section):

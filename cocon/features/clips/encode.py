@@ -247,7 +247,6 @@ def apply_to_windows(
         windows.batch_bytes,
         device,
         workers=number_of_workers(workers, device),
-        pin=True,
         once=True,
     )
 

@@ -87,6 +87,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         inputs = dict(_frames(project, dataset, run, pretraining, view, ANY))
         depends = merged(depends, _clips(config, dataset, view), {"clip": {"pooling": recipe.clip.pooling}})
         options = chosen_keys(config.jobs.features, {"workers", "batch_size", "amp"})
+        options["no_pin_memory"] = not config.jobs.features.pin_memory
         options["checkpoint"] = inputs["encoder"]
         options["device"] = "cpu" if view_named(view).is_observed else config.device
         code = network_code([recipe.network.of(view)])
