@@ -59,6 +59,7 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     fused_optimiser: true  # on a GPU a step of the optimiser is one kernel
     pin_memory: true  # batches are in page-locked memory, so that copies to the GPU are asynchronous
     runtime_minutes: 2880
+    # CPU cores of a job; null: 1, or a GPU's share of the cores (4 on a cluster, 8 for rgb) [integer ≥ 1 or null]
     threads: null
     memory_mb: null
     nodes: 1  # machines of a cluster that train together [integer ≥ 1]

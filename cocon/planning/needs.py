@@ -108,7 +108,7 @@ class Needs:
         """Return the memory for computing the features of a view, of clips or of time steps."""
         job = self._config.jobs.features
         gpus = self._gpus.of_features(view)
-        loaders = self._gpus.loaders(self._gpus.threads(job)) if gpus else None
+        loaders = self._gpus.loaders(self._gpus.threads_of_features(view)) if gpus else None
         if self._config.datasets[dataset].form == CLIPS:
             estimate = memory.of_features(self._config, dataset, view, self._videos(dataset), loaders)
         else:

@@ -66,7 +66,7 @@ class Sharing:
         passes = [self._pass_mb(recipe, name, recipe.pretraining, section.batch_size) for name in views]
         least = max(passes, default=0) if section.caches_gradients(job.processes) else sum(passes)
         if not view or job.processes > 1:
-            return Share(1, self._gpus.threads(job, job.gpus), round(_CONTEXT_MB + least))
+            return Share(1, self._gpus.threads(job, job.gpus, views), round(_CONTEXT_MB + least))
         return self._of_training(dataset, view, job, least, section.contrasted_clips(1) // section.batch_size)
 
     def of_finetuning(self, dataset: str, protocol: str, view: str) -> Share:
@@ -86,7 +86,7 @@ class Sharing:
         jobs = max([1, *(count for count in SHARES if count <= most)])
         least_mb = round(_CONTEXT_MB + pass_mb)
         if jobs == 1 or job.threads:
-            return Share(jobs, self._gpus.threads(job), least_mb)
+            return Share(jobs, self._gpus.threads(job, views=[view]), least_mb)
         least_threads = _LEAST_THREADS_OF_JPEG if view_named(view).content == "photograph" else _LEAST_THREADS
         threads = max(least_threads, cores // jobs)
         return Share(jobs, min(threads, self._gpus.threads(job)), least_mb)

@@ -62,7 +62,7 @@ for stage in ("pretrain_stage1", "pretrain_stage2"):
             f"{RESULTS}/{{dataset}}/logs/trial/{stage}_{{training}}.log",
         benchmark:
             f"{RESULTS}/{{dataset}}/benchmarks/trial/{stage}_{{training}}.tsv"
-        threads: bind_wildcards(GPUS.threads, job=section, count=section.gpus)
+        threads: bind_wildcards(GPUS.threads_of_trial, job=section, count=section.gpus)
         resources:
             **(resources_of_training(stage.removeprefix("pretrain_")) | growing(runtime=TRIAL_MINUTES)),
             timed_cores=SESSION.machine.timed_cores,
@@ -88,7 +88,7 @@ rule try_finetune:
         f"{RESULTS}/{{dataset}}/logs/trial/finetune_{{training}}.log",
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/trial/finetune_{{training}}.tsv"
-    threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
+    threads: bind_wildcards(GPUS.threads_of_trial, job=JOBS.finetune)
     resources:
         **growing(mem_mb=bind_wildcards(NEEDS.tried_finetuning_mb), runtime=TRIAL_MINUTES),
         gpu=bind_wildcards(GPUS.of_job),

@@ -1,5 +1,6 @@
 """Section ``jobs``: how the stages run."""
 
+from collections.abc import Iterable
 from typing import Annotated, ClassVar, Literal
 
 from pydantic import Field
@@ -7,6 +8,7 @@ from pydantic import Field
 from cocon.config.schema.base import Fraction, PositiveInt, Section
 from cocon.config.schema.extraction import MAX_FAILED_FRACTION
 from cocon.config.schema.training import PinMemory, Probing, Running, Workers
+from cocon.registry.views import view_named
 
 RuntimeMinutes = Annotated[
     PositiveInt,
@@ -18,10 +20,13 @@ RuntimeMinutes = Annotated[
 
 _THREADS = "CPU cores of a job"
 _MEMORY = "memory of a job, MB, for a scheduler; doubled, then tripled on a retry"
+#: The threads per GPU that load photographs. Their JPEG takes three times as long to decode as flow.
+_PER_GPU_OF_JPEG = 8
 
 
-def _describe_threads(without_gpu: int, per_gpu: int) -> str:
-    return f"{_THREADS}; null: {without_gpu}, or a GPU's share of the cores ({per_gpu} on a cluster)"
+def _describe_threads(without_gpu: int, per_gpu: int, loads_clips: bool = True) -> str:
+    for_rgb = f", {_PER_GPU_OF_JPEG} for rgb" if loads_clips and per_gpu < _PER_GPU_OF_JPEG else ""
+    return f"{_THREADS}; null: {without_gpu}, or a GPU's share of the cores ({per_gpu} on a cluster{for_rgb})"
 
 
 def _describe_memory(least: int) -> str:
@@ -55,9 +60,11 @@ class GpuJob(Job):
     threads: PositiveInt | None = Field(None, description=_describe_threads(without_gpu, per_gpu))
     memory_mb: PositiveInt | None = Field(None, description=_describe_memory(memory))
 
-    def threads_with(self, gpus: int) -> int:
-        """Return the number of threads for a job with this many GPUs on a node."""
-        return self.threads or gpus * self.per_gpu or self.without_gpu
+    def threads_with(self, gpus: int, views: Iterable[str] = ()) -> int:
+        """Return the threads of a job with this many GPUs on a node, which loads the clips of some views."""
+        loads_jpeg = any(view_named(view).content == "photograph" for view in views)
+        per_gpu = max(self.per_gpu, _PER_GPU_OF_JPEG if loads_jpeg else 0)
+        return self.threads or gpus * per_gpu or self.without_gpu
 
     def memory_with(self, gpus: int) -> int:
         """Return the least memory in MB that a job with this many GPUs on a node asks of a cluster."""
@@ -67,6 +74,9 @@ class GpuJob(Job):
 class ExtractionJob(GpuJob):
     """Resources for extracting one shard."""
 
+    threads: PositiveInt | None = Field(
+        None, description=_describe_threads(GpuJob.without_gpu, GpuJob.per_gpu, loads_clips=False)
+    )
     max_failed_fraction: Fraction = Field(
         MAX_FAILED_FRACTION,
         description="a shard fails if more than this fraction of its videos cannot be read",

@@ -1,6 +1,6 @@
 """The GPUs and threads that jobs request from a machine or a cluster."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from cocon.config.schema import Config
@@ -60,17 +60,21 @@ class Gpus:
 
     def threads_of_features(self, view: str) -> int:
         """Return the threads for computing the features of a view."""
-        return self.threads(self.config.jobs.features) if view_named(view).is_encoded else 1
+        return self.threads(self.config.jobs.features, views=[view]) if view_named(view).is_encoded else 1
 
-    def threads(self, job: GpuJob, count: int = 1) -> int:
-        """Return the threads of a job that uses ``count`` GPUs where there are any.
+    def threads_of_trial(self, dataset: str, job: GpuJob, count: int = 1) -> int:
+        """Return the threads for the smoke test of a training, which takes all views in turn."""
+        return self.threads(job, count, self.config.views_of(dataset).encoded_in_training)
+
+    def threads(self, job: GpuJob, count: int = 1, views: Sequence[str] = ()) -> int:
+        """Return the threads of a job that loads some views, and uses ``count`` GPUs where there are any.
 
         Unless its threads are set, it gets its GPUs' share of the cores, which load its clips. With more, it
         would leave another GPU without any. It gets at least half of its default, or its own GPU would wait.
         """
         gpus = self.of_job(count)
         if job.threads or not gpus or not self.cores_per_gpu:
-            return job.threads_with(gpus)
+            return job.threads_with(gpus, views)
         # Its threads count once, however many nodes it has.
         share = self.cores_per_gpu * (job.nodes if isinstance(job, PretrainingJob) else 1)
         return gpus * min(max(share, job.per_gpu // 2), _MOST_THREADS_PER_GPU)

@@ -39,6 +39,19 @@ def test_a_training_gets_the_cores_of_its_gpu(cores_per_gpu: int, threads: int) 
     assert machine.threads(job.model_copy(update={"threads": 3})) == 3
 
 
+@pytest.mark.parametrize(("view", "threads"), [("rgb", 8), ("rgb_whole", 8), ("flow", 4), ("pose", 4)])
+def test_on_a_cluster_photographs_get_more_cores(view: str, threads: int) -> None:
+    cluster = gpus("auto", 0, True)
+    assert Sharing(cluster).of_pretraining("mine", "stage1", view).threads == threads
+    assert Sharing(cluster).of_finetuning("mine", "finetune", view).threads == threads
+    assert cluster.threads_of_features(view) == threads
+    job = cluster.config.jobs.pretrain_stage1
+    assert cluster.threads(job, 2, [view]) == 2 * threads
+    assert cluster.threads(job.model_copy(update={"threads": 3}), 1, [view]) == 3
+    assert cluster.threads_of_trial("mine", job) == 8
+    assert gpus("cpu", 0, True).threads_of_features(view) == 1
+
+
 def test_an_encoder_of_the_whole_picture_has_a_gpu_too() -> None:
     found = gpus("auto", 1, False)
     assert [found.of_features(view) for view in ("flow", "flow_whole", "skeleton")] == [1, 1, 0]
