@@ -28,7 +28,9 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled, then tripled on a retry [integer ≥ 1]
   extract:  # Resources for extracting one shard.
     runtime_minutes: 240
-    threads: null  # CPU cores of a job; null: 1, or a GPU's share of the cores (4 on a cluster) [integer ≥ 1 or null]
+    # CPU cores of a job; null: 1, or a GPU's share of the cores (4 on a cluster, 8 to load clips of rgb) [integer ≥ 1
+    # or null]
+    threads: null
     # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: estimated, on a cluster at least
     # 4000, or 8000 per GPU [integer ≥ 1 or null]
     memory_mb: null
@@ -59,7 +61,6 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     fused_optimiser: true  # on a GPU a step of the optimiser is one kernel
     pin_memory: true  # batches are in page-locked memory, so that copies to the GPU are asynchronous
     runtime_minutes: 2880
-    # CPU cores of a job; null: 1, or a GPU's share of the cores (4 on a cluster, 8 for rgb) [integer ≥ 1 or null]
     threads: null
     memory_mb: null
     nodes: 1  # machines of a cluster that train together [integer ≥ 1]

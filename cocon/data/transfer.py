@@ -57,11 +57,6 @@ class Undrawn:
     keypoints: Keypoints
     size: int
 
-    @property
-    def is_scaled(self) -> bool:
-        """Whether the crop has another size than the result."""
-        return (self.keypoints.height, self.keypoints.width) != (self.size, self.size)
-
 
 class Packer:
     """Fills a buffer of bytes with one crop after another.
@@ -149,16 +144,18 @@ def _unpin(memory: Tensor, stream: torch.cuda.Stream, owner: int) -> None:
 
 def unpacked(clips: Sequence[Packed | Undrawn], bytes_X: Tensor) -> Tensor:
     """Return clips as ``uint8`` (B, T, C, size, size), channels last, on the device that has their buffer."""
-    of_pose = [clip.keypoints for clip in clips if isinstance(clip, Undrawn) and not clip.is_scaled]
-    if len(of_pose) == len(clips) and len({clip.sigma for clip in of_pose}) == 1:
-        return _heatmaps(of_pose, bytes_X.device).permute(0, 1, 4, 2, 3)
+    of_pose = [clip.keypoints for clip in clips if isinstance(clip, Undrawn)]
+    size = clips[0].size
+    unscaled = [clip for clip in of_pose if (clip.height, clip.width) == (size, size)]
+    if len(unscaled) == len(clips) and len({clip.sigma for clip in unscaled}) == 1:
+        return _heatmaps(unscaled, bytes_X.device).permute(0, 1, 4, 2, 3)
     squares = []
     for clip in clips:
         if isinstance(clip, Undrawn):
             crop_THWC = _heatmaps([clip.keypoints], bytes_X.device)[0]
         else:
             crop_THWC = bytes_X[clip.place].view(clip.shape)
-        squares.append(_squares(crop_THWC, clip.size))
+        squares.append(_squares(crop_THWC, size))
     return torch.stack(squares).permute(0, 1, 4, 2, 3)
 
 

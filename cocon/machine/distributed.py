@@ -1,7 +1,7 @@
 """Gathering tensors over the processes of a distributed run."""
 
 import contextlib
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from typing import Any, TypeVar
 
 import torch
@@ -26,6 +26,39 @@ def alone() -> Iterator[None]:
         yield
     finally:
         _alone = before
+
+
+class Exchanges:
+    """What this process has received during some work, so that it can repeat that work on its own.
+
+    The other processes may be further ahead. So a repetition takes the former results of the exchanges that
+    were complete, and meets the others at the first one that was not.
+    """
+
+    current: "Exchanges | None" = None
+
+    def __init__(self) -> None:
+        self.received: list[Tensor] = []
+        self.count = 0
+
+    def __enter__(self) -> None:
+        """Begin an attempt at the work."""
+        self.count = 0
+        Exchanges.current = self
+
+    def __exit__(self, *error: object) -> None:
+        Exchanges.current = None
+
+
+def _exchange(collective: Callable[[Tensor, Tensor], object], own: Tensor, length: int) -> Tensor:
+    """Return the vector of this length that a collective operation gives, see :class:`Exchanges`."""
+    exchanges = Exchanges.current or Exchanges()
+    if exchanges.count == len(exchanges.received):
+        result = own.new_empty(length)
+        collective(result, own)
+        exchanges.received.append(result)
+    exchanges.count += 1
+    return exchanges.received[exchanges.count - 1]
 
 
 def rank_and_world_size() -> tuple[int, int]:
@@ -79,8 +112,7 @@ class _Gather(torch.autograd.Function):
         ctx.size = rank_and_world_size()[1]
         ctx.set_materialize_grads(False)  # a detached part gets no gradient, as in a single process
         local_bytes = torch.cat([part.contiguous().view(-1).view(torch.uint8) for part in parts])
-        all_bytes = local_bytes.new_empty(ctx.size * len(local_bytes))
-        _all_gather(all_bytes, local_bytes)
+        all_bytes = _exchange(_all_gather, local_bytes, ctx.size * len(local_bytes))
         sizes = [part.numel() * part.element_size() for part in parts]
         columns = all_bytes.view(ctx.size, -1).split(sizes, dim=1)
         gathered = [
@@ -96,8 +128,7 @@ class _Gather(torch.autograd.Function):
     def backward(ctx: Any, *grads: Tensor | None) -> tuple[Tensor | None, ...]:
         needed = {place: grad for place, grad in enumerate(grads) if grad is not None}
         columns = torch.cat([grad.reshape(ctx.size, -1) for grad in needed.values()], dim=1)
-        total = columns.new_empty(columns.shape[1])
-        _reduce_scatter(total, columns.view(-1))
+        total = _exchange(_reduce_scatter, columns.view(-1), columns.shape[1])
         result: list[Tensor | None] = [None] * len(grads)
         sizes = [ctx.parts[place][0].numel() for place in needed]
         for place, part in zip(needed, total.split(sizes), strict=True):

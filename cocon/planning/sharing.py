@@ -64,7 +64,7 @@ class Sharing:
         section = getattr(recipe.pretraining, stage)
         views = [view] if view else self._config.views_of(dataset).encoded_in_training
         passes = [self._pass_mb(recipe, name, recipe.pretraining, section.batch_size) for name in views]
-        least = max(passes, default=0) if section.caches_gradients(job.processes) else sum(passes)
+        least = max(passes, default=0)  # the other passes can be repeated
         if not view or job.processes > 1:
             return Share(1, self._gpus.threads(job, job.gpus, views), round(_CONTEXT_MB + least))
         return self._of_training(dataset, view, job, least, section.contrasted_clips(1) // section.batch_size)

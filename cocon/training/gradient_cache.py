@@ -1,30 +1,34 @@
-"""The gradient of a loss over several batches, in as much memory as there is.
+"""The gradient of a loss over several views and batches, in as much memory as there is.
 
 A pass is one batch through the encoder of one view. As many passes as fit keep their activations. The others
 keep only their features, and are repeated once the loss has given the gradient of these. That is gradient
 caching, which needs the memory of one pass: Gao et al. 2021, "Scaling deep contrastive learning batch size
-under memory limited setup", arXiv 2101.06983. The gradient is the same either way, to the bit.
+under memory limited setup", arXiv 2101.06983. The gradient is the same either way: on a CPU to the bit, and
+on a GPU up to rounding, since cuDNN's kernels are not deterministic.
 """
 
+import gc
 import logging
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
-from functools import partial
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 import torch
 from torch import Tensor, nn
+from torch.distributed import DistError
 
 from cocon.config.schema import Stage
 from cocon.errors import ConfigError
 from cocon.losses.cocon import CoConLoss
+from cocon.machine.distributed import Exchanges
 from cocon.machine.gpu.errors import is_out_of_memory
 from cocon.models.network import ViewNetwork
-from cocon.models.plugin import PluginEncoder
+from cocon.models.plugin import PluginEncoder, PluginModule
 from cocon.registry.pretrainings import TERMS
 
 log = logging.getLogger(__name__)
+ResultT = TypeVar("ResultT")
 
 #: Seeds torch's generators, and returns the inputs (B, N, C, K, H, W) of a batch by view, the same each time.
 MakeInputs = Callable[[], dict[str, Tensor]]
@@ -37,11 +41,11 @@ class Pass(NamedTuple):
     view: str
 
 
-class EncoderState:
-    """A copy of what a forward pass may change in an encoder: its buffers, and a plugin's weights too."""
+class ModuleState:
+    """A copy of what a forward pass may change in a module: its buffers, and a plugin's weights too."""
 
-    def __init__(self, encoder: nn.Module) -> None:
-        self._encoder = encoder
+    def __init__(self, module: nn.Module) -> None:
+        self._module = module
         self._values = {name: torch.empty_like(x) for name, x in self._tensors().items()}
         self._copy(self._tensors(), self._values)
 
@@ -59,9 +63,10 @@ class EncoderState:
             torch._foreach_copy_([targets[name] for name in names], [sources[name] for name in names])
 
     def _tensors(self) -> dict[str, Tensor]:
-        tensors = dict(self._encoder.named_buffers())
-        if isinstance(self._encoder, PluginEncoder):
-            tensors.update(self._encoder.named_parameters())
+        tensors = dict(self._module.named_buffers())
+        for name, child in self._module.named_modules():
+            if isinstance(child, PluginModule):
+                tensors.update(child.named_parameters(name))
         return tensors
 
 
@@ -75,8 +80,7 @@ class GradientCache:
     Args:
         networks: the networks by view.
         autocast: returns the context of mixed precision.
-        kept: the passes that keep their activations; none if an encoder is a plugin's. A lack of memory
-            halves them.
+        kept: the passes that keep their activations; none if an encoder is a plugin's.
     """
 
     def __init__(
@@ -89,19 +93,19 @@ class GradientCache:
         self._autocast = autocast
         self.kept = list(kept)
         self._weights = {view: list(network.encoder.parameters()) for view, network in networks.items()}
-        self._states_before: dict[str, EncoderState] = {}
-        self._states_after: list[EncoderState] = []
+        self._states_before: dict[str, ModuleState] = {}
+        self._states_after: list[ModuleState] = []
         self._features: dict[Pass, Tensor] = {}
         self._with_activations: dict[Pass, Tensor] = {}
 
     def encode(self, batch: int, inputs: dict[str, Tensor]) -> dict[str, Tensor]:
         """Return the features z_BNDSS of a batch by view. Their gradient stops before the encoders."""
         if batch == 0:
-            self._states_before = {view: EncoderState(self._networks[view].encoder) for view in inputs}
+            self._states_before = {view: ModuleState(self._networks[view].encoder) for view in inputs}
         for view, x_BNCKHW in inputs.items():
-            self._with_room(partial(self._first_pass, Pass(batch, view), x_BNCKHW), view)
+            self._first_pass(Pass(batch, view), x_BNCKHW)
         if batch == 0:
-            self._states_after = [EncoderState(self._networks[view].encoder) for view in inputs]
+            self._states_after = [ModuleState(self._networks[view].encoder) for view in inputs]
         return {view: self._features[Pass(batch, view)] for view in inputs}
 
     def backward(self, batches: Sequence[MakeInputs]) -> None:
@@ -109,12 +113,43 @@ class GradientCache:
         for batch, make_inputs in enumerate(batches):
             inputs: dict[str, Tensor] = {}
             for which in [which for which in self._features if which.batch == batch]:
-                self._with_room(partial(self._backward_pass, which, inputs, make_inputs), which.view)
+                self._backward_pass(which, inputs, make_inputs)
                 # Dropped, so that the memory of each tensor is free as soon as it has been used.
                 inputs.pop(which.view, None)
                 del self._features[which]
         for state in self._states_after:
             state.restore()
+
+    def with_room(self, work: Callable[[], ResultT], module: nn.Module) -> ResultT:
+        """Do the work of a step. If the memory runs out, keep half as many passes from now on, and repeat it.
+
+        Args:
+            work: computes the step's gradient from nothing.
+            module: holds all that it changes beside the gradient.
+        """
+        before = ModuleState(module)
+        exchanges = Exchanges()
+        is_repeated = False
+        while True:
+            try:
+                with exchanges:
+                    return work()
+            except RuntimeError as error:
+                is_hopeless = (is_repeated and not self.kept) or isinstance(error, DistError)
+                if is_hopeless or not is_out_of_memory(error):
+                    raise
+            # The exception has been released by now, and with it the memory of the failed work.
+            self._with_activations.clear()
+            self._features.clear()
+            gc.collect()
+            # cuDNN, cuBLAS and the loading of a kernel ask the driver, and cannot use what torch has cached.
+            torch.cuda.empty_cache()
+            before.restore()
+            self.kept = self.kept[: len(self.kept) // 2]
+            is_repeated = True
+            log.info(
+                "the memory ran out; %d passes of a step keep their activations from now on", len(self.kept)
+            )
 
     def _first_pass(self, which: Pass, x_BNCKHW: Tensor) -> None:
         # Even a pass that is not kept records its graph: without one, torch would choose other kernels.
@@ -140,40 +175,21 @@ class GradientCache:
         with self._autocast():
             return network.encode(x_BNCKHW)
 
-    def _with_room(self, work: Callable[[], None], view: str) -> None:
-        """Do a pass. If the memory runs out, drop all activations, keep fewer from now on, and repeat it."""
-        try:
-            return work()
-        except RuntimeError as error:
-            if not (is_out_of_memory(error) and self.kept):
-                raise
-        # The exception has been released by now, and with it the memory of the failed pass.
-        self._with_activations.clear()
-        self.kept = self.kept[: len(self.kept) // 2]
-        self._states_before[view].restore()
-        log.info("the memory ran out; %d passes of a step keep their activations from now on", len(self.kept))
-        return self._with_room(work, view)
-
 
 def _add_gradient(weights: Sequence[Tensor], z_BNDSS: Tensor, gradient_BNDSS: Tensor) -> None:
-    """Propagate a gradient, and add it to all weights at once. After an error, none of it has been added."""
+    """Propagate a gradient, and add it to all weights at once."""
     sums = [weight.grad for weight in weights]
     for weight in weights:
         weight.grad = None
-    try:
-        torch.autograd.backward(z_BNDSS, gradient_BNDSS)
-        shares = [weight.grad for weight in weights]
-    finally:
-        for weight, total in zip(weights, sums, strict=True):
-            weight.grad = total
+    torch.autograd.backward(z_BNDSS, gradient_BNDSS)
     totals = []
     additions = []
-    for weight, share in zip(weights, shares, strict=True):
-        if weight.grad is None:
-            weight.grad = share
-        elif share is not None:
-            totals.append(weight.grad)
-            additions.append(share)
+    for weight, total in zip(weights, sums, strict=True):
+        if total is not None:
+            if weight.grad is not None:
+                totals.append(total)
+                additions.append(weight.grad)
+            weight.grad = total
     if totals:
         torch._foreach_add_(totals, additions)
 

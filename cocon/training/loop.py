@@ -109,6 +109,7 @@ class Loop(Optimisation[BatchT]):
         batch_size: clips per batch and process.
         accumulate: losses whose gradients are averaged in a step.
         batches_per_loss: batches of this process that enter one loss.
+        caches_gradients: whether the encoders get their gradient apart from the loss's backward pass.
         per_video: clips of a video in a batch.
         runs: keeps videos of the same recording together; None: their order is entirely random.
         stage_name: the stage of a pretraining, for hints; empty for fine-tuning.
@@ -127,6 +128,7 @@ class Loop(Optimisation[BatchT]):
         batch_size: int,
         accumulate: int,
         batches_per_loss: int = 1,
+        caches_gradients: bool = False,
         per_video: int = 1,
         runs: RecordingRuns | None = None,
         stage_name: str = "",
@@ -146,6 +148,7 @@ class Loop(Optimisation[BatchT]):
             steps=steps,
             accumulate=accumulate,
             batches_per_loss=batches_per_loss,
+            caches_gradients=caches_gradients,
         )
         self._job = f"jobs.pretrain_{stage_name}" if stage_name else "jobs.finetune"
         self._batch_key = ".".join(filter(None, [section, stage_name, "batch_size"]))

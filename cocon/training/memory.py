@@ -96,11 +96,10 @@ def need_of(
         footprints: the memory of the views that it trains together.
         bf16: whether the card has instructions for bfloat16.
         labelled: training videos with a label; a batch of fine-tuning has no more clips.
-        jobs: the numbers of GPUs, which decide whether gradients are cached; None: assume they are not.
+        jobs: the numbers of GPUs; None: the need of a step that repeats no pass.
     """
     settings: Training = recipe.pretraining
     global_batch = None
-    caches_gradients = False
     if section in ("stage1", "stage2"):
         stage = getattr(settings, section)
         key = f"pretraining.{section}"
@@ -108,7 +107,6 @@ def need_of(
         if jobs is not None:
             processes = getattr(jobs, f"pretrain_{section}").processes
             global_batch = stage.global_batch_on(processes)
-            caches_gradients = stage.caches_gradients(processes)
     else:
         protocol = recipe.evaluation.section(section)
         if not isinstance(protocol, Finetune) or not protocol.backbone_rate:
@@ -119,7 +117,7 @@ def need_of(
     half = settings.amp == "fp16" or (bf16 and settings.amp != "off")
     by_view = [footprint.of_clip(half) for footprint in footprints]
     # Gradient caching holds the activations of one view at a time.
-    per_clip = max(by_view, default=0) if caches_gradients else sum(by_view)
+    per_clip = sum(by_view) if jobs is None else max(by_view, default=0)
     weights = sum(footprint.weights for footprint in footprints)
     return None if settings.compile else Need(f"{key}.batch_size", batch, weights, per_clip, global_batch)
 

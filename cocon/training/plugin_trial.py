@@ -18,7 +18,7 @@ from cocon.models.plugin import TRIAL_BLOCKS, PluginEncoder, PluginModule, block
 from cocon.registry.parts import PARTS, Part
 from cocon.registry.plugins import blamed_on
 from cocon.registry.pretrainings import BATCH, CLIPS, PAIRS, PRESETS, STAGE1, TERMS
-from cocon.training.gradient_cache import EncoderState, check_caching, refusal_of_caching
+from cocon.training.gradient_cache import ModuleState, check_caching, refusal_of_caching
 from cocon.training.parameter_groups import parameter_groups
 from cocon.training.seeds import seed_python_and_numpy
 
@@ -178,7 +178,7 @@ def _plain_numbers(module: nn.Module) -> set[tuple[str, str]]:
 @torch.no_grad()
 def _repeats_itself(encoder: PluginEncoder, x_FCKHW: Tensor) -> bool:
     """Return whether passes agree when they begin as those of gradient caching do."""
-    state = EncoderState(encoder)
+    state = ModuleState(encoder)
     outputs = []
     for _ in range(2):
         state.restore()

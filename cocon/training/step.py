@@ -77,6 +77,7 @@ class Optimisation(ABC, Generic[BatchT]):
         steps: optimiser steps per epoch.
         accumulate: losses whose gradients are averaged in a step.
         batches_per_loss: batches of this process that enter one loss.
+        caches_gradients: whether the encoders get their gradient apart from the loss's backward pass.
 
     Attributes:
         model: what a step calls: the ``module`` itself, or its wrapper for several processes (DDP).
@@ -100,6 +101,7 @@ class Optimisation(ABC, Generic[BatchT]):
         steps: int,
         accumulate: int,
         batches_per_loss: int = 1,
+        caches_gradients: bool = False,
     ) -> None:
         self.module = module
         self.world = world
@@ -111,12 +113,13 @@ class Optimisation(ABC, Generic[BatchT]):
         self.accumulate = accumulate
         self.epoch = self.step = 0
         self.updating = False
+        self._has_updated = False
         self.batches_per_loss = batches_per_loss
         self.positions = range(world.rank * batches_per_loss, (world.rank + 1) * batches_per_loss)
         self.model = module
         self.has_plugins = has_plugins(module)
         # DDP expects one backward pass per forward pass, which reaches every weight.
-        self._is_without_ddp = batches_per_loss > 1 or self.has_plugins
+        self._is_without_ddp = caches_gradients or self.has_plugins
         if self._is_without_ddp:
             world.share(parameter.detach() for parameter in module.parameters())
         elif world.size > 1:
@@ -163,6 +166,10 @@ class Optimisation(ABC, Generic[BatchT]):
             values_by_part: the ``loss`` of each part, and other scalars to log.
             batches: all batches of the step, whose videos an error names.
         """
+        if not self._has_updated:
+            # An update cannot be repeated, so the first one gets room in advance, to load its kernels.
+            torch.cuda.empty_cache()
+            self._has_updated = True
         if self.has_plugins:
             self.world.complete_gradients(self.parameters)
         if self._is_without_ddp:

@@ -24,6 +24,7 @@ from cocon.losses.cocon import CoConLoss
 from cocon.machine.threads import divided_threads
 from cocon.models.network import ViewNetwork
 from cocon.training.collapse import batch_statistics
+from cocon.training.devices import World
 from cocon.training.gradient_cache import GradientCache, MakeInputs, Pass, check_caching
 from cocon.training.log import Row
 from cocon.training.loop import Callback, Loop, RunContext
@@ -33,6 +34,7 @@ from cocon.training.parameter_groups import parameter_groups
 from cocon.training.schedule import Schedule
 from cocon.training.step import Part
 from cocon.training.step_values import StepValues
+from cocon.training.switches import Switches
 from cocon.training.validation import validate
 from cocon.training.view_networks import Outputs, ViewNetworks, prepare_networks
 
@@ -85,6 +87,8 @@ class Trainer(Loop[Clips]):
         contrasted_batches = contrasted_clips // stage.batch_size
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
         module = prepare_networks(context, networks, loss, settings, self.clip, contrasted_batches)
+        batches_per_loss = contrasted_batches // world.size
+        self.cache = self._gradient_cache(world, settings, stage.batch_size, batches_per_loss)
         super().__init__(
             context,
             module,
@@ -94,7 +98,8 @@ class Trainer(Loop[Clips]):
             schedule=_schedule(settings, stage, epochs, steps),
             batch_size=stage.batch_size,
             accumulate=stage.accumulate,
-            batches_per_loss=contrasted_batches // world.size,
+            batches_per_loss=batches_per_loss,
+            caches_gradients=self.cache is not None,
             per_video=train.per_video,
             runs=_recording_runs(train, stage.batch_size, loss.recordings_per_batch),
             stage_name=stage_name,
@@ -102,20 +107,25 @@ class Trainer(Loop[Clips]):
         )
         # CoCLR mines positives only after as many epochs as stage 1 has.
         self.mining_starts_at = settings.stage1.whole_epochs(steps)
-        self.cache = (
-            GradientCache(networks, self.autocast, self._kept_passes()) if self.batches_per_loss > 1 else None
-        )
 
     # ------------------------------------------------------------------------------------ a step
 
     def training_step(self, batches: list[Clips]) -> StepValues:
         """Take one step of the optimiser, and return the loss and the other values to log."""
+        if self.cache and not _in_lockstep(self.settings, self.world):
+            values = self.cache.with_room(partial(self.gradient_of, batches), self.module)
+        else:
+            values = self.gradient_of(batches)
+        return self.update_weights(values, batches)
+
+    def gradient_of(self, batches: list[Clips]) -> list[dict[str, Tensor]]:
+        """Give the weights the gradient of a step, and return the values of each of its losses."""
         self.optimiser.zero_grad()
         values = []
         for part in self.parts_of(batches):  # a single one, unless gradients are accumulated
             with self.accumulating(part):
                 values.append(self.forward_backward(part))
-        return self.update_weights(values, batches)
+        return values
 
     def forward_backward(self, part: Part[Clips]) -> dict[str, Tensor]:
         """Augment and encode the clips of one loss, compute it, and add its gradient to the weights."""
@@ -167,22 +177,33 @@ class Trainer(Loop[Clips]):
 
     # ----------------------------------------------------------- the memory, optimiser and threads
 
-    def _kept_passes(self) -> list[Pass]:
-        """Return the passes of a loss whose activations fit into the memory together."""
+    def _gradient_cache(
+        self, world: World, settings: Pretraining, batch_size: int, batches: int
+    ) -> GradientCache | None:
+        """Return the cache for a loss with so many batches of this process; None if no process needs one."""
         has_plugins = any(network.settings.entry.part for network in self.networks.values())
-        # With a synchronised batch norm, all processes would have to repeat the same passes.
-        if has_plugins or (self.settings.sync_batch_norm and self.world.size > 1):
-            return []
+        # The passes of a plugin are known to be repeatable only if it was tried with several batches.
+        may_repeat_views = len(self.networks) > 1 and not has_plugins and not self.loss.plugin_encodes
+        if batches == 1 and not (may_repeat_views and world.device.type == "cuda"):
+            return None
+        is_half = Switches.of(settings, world.device).amp != "off"
+        kept = [] if has_plugins else self._fitting_passes(world.device, batch_size, batches, is_half)
+        # DDP exchanges the gradients while it computes them, but only if all processes use it.
+        if batches == 1 and world.size > 1 and all(world.gather(len(kept) == len(self.networks))):
+            return None
+        return GradientCache(self.networks, self.autocast, [] if _in_lockstep(settings, world) else kept)
+
+    def _fitting_passes(
+        self, device: torch.device, batch_size: int, batches: int, is_half: bool
+    ) -> list[Pass]:
+        """Return the passes of a loss whose activations fit into the memory together."""
         footprints = {
             view: footprint_of(view, self.clip, network.settings) for view, network in self.networks.items()
         }
-        sizes = {
-            view: self.batch_size * of_view.of_clip(self.switches.amp != "off")
-            for view, of_view in footprints.items()
-        }
-        room = room_for_activations(self.world.device, footprints.values(), max(sizes.values()))
+        sizes = {view: batch_size * of_view.of_clip(is_half) for view, of_view in footprints.items()}
+        room = room_for_activations(device, footprints.values(), max(sizes.values()))
         kept = []
-        for batch, view in itertools.product(range(self.batches_per_loss), sizes):
+        for batch, view in itertools.product(range(batches), sizes):
             if sizes[view] <= room:
                 room -= sizes[view]
                 kept.append(Pass(batch, view))
@@ -221,6 +242,11 @@ class Trainer(Loop[Clips]):
             view: to_network_input(x.to(self.world.device, non_blocking=True), view, self.clip)
             for view, x in batch.views.items()
         }
+
+
+def _in_lockstep(settings: Pretraining, world: World) -> bool:
+    """Return whether all processes must take the same passes, since their batch norms are synchronised."""
+    return settings.sync_batch_norm and world.size > 1
 
 
 def _schedule(settings: Pretraining, stage: Stage, epochs: int, steps: int) -> Schedule:

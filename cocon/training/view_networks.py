@@ -63,7 +63,7 @@ class ViewNetworks(nn.Module):
 
         Args:
             batches: those of one loss.
-            cache: runs the encoders, if the activations of all batches may not fit into the memory.
+            cache: runs the encoders, if the activations of all passes may not fit into the memory.
 
         Returns:
             The outputs of all batches, concatenated.

@@ -35,10 +35,10 @@ def start(found: Survey, *work: GpuWork, device: str = "auto", gpus: int = 4, in
 
 @pytest.fixture(autouse=True)
 def verdicts(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> Mock:
-    """A clip of stage 2 takes 0.25 GiB in bf16, 0.5 GiB in float32."""
+    """A clip of a view takes 0.25 GiB in bf16, 0.5 GiB in float32."""
     caplog.set_level(logging.INFO, "test")
     monkeypatch.setattr(os, "environ", {})
-    monkeypatch.setattr(gpu_start, "footprint", lambda *_: Footprint(0, 2**27, 2**26))
+    monkeypatch.setattr(gpu_start, "footprint", lambda *_: Footprint(0, 2**29, 2**28))
     monkeypatch.setattr(check, "verdict_of", asked := Mock(return_value=Verdict(apart=0.0)))
     return asked
 
@@ -94,7 +94,8 @@ def test_a_training_that_cannot_fit_stops_the_run(caplog: pytest.LogCaptureFixtu
     with pytest.raises(ConfigError, match=fault) as error:
         start(card_of(6, "7.5"), FLOW, STAGE2)
     assert error.value.hint.startswith("lower it to 8, and write `global_batch_size: 64`")
-    start(card_of(6, "7.5"), STAGE2, gpus=1)  # it caches gradients, and holds one view at a time
+    for gpus in (1, 4):  # it caches gradients, and holds one view at a time
+        start(card_of(11, "7.5"), STAGE2, gpus=gpus)
     start(card_of(5), STAGE2)
     assert "at least 4.0 GiB, and the GPU RTX has 5.0 GiB; if it runs out of memory, lower" in caplog.text
 

@@ -57,7 +57,7 @@ def test_what_jobs_cost(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(
     ("recipe", "key", "clips"),
     [
-        ({"pretraining": {"stage2": {"batch_size": 16}}}, "pretraining.stage2", 4 * 16),
+        ({"pretraining": {"stage2": {"batch_size": 32}}}, "pretraining.stage2", 32),
         ({"evaluation": {"finetune": {"batch_size": 900}}}, "evaluation.finetune", 700),  # all that there are
     ],
 )

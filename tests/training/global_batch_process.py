@@ -18,6 +18,7 @@ from cocon.training.pretrain import PretrainJob
 from cocon.training.state import RunState
 from cocon.training.validation import validate
 from tests.training.small import job_of, run, settings, silent_context, trainer_of
+from tests.training.test_gradient_cache import PLACES, run_out_at
 
 # Adam turns the rounding of a tiny gradient into a whole step, so steps are kept small.
 STAGE = {"epochs": 1, "batch_size": 2, "global_batch_size": 8, "learning_rate": 1e-7}
@@ -27,6 +28,7 @@ CASES: dict[str, tuple[str, dict[str, Any]]] = {
     "cocon": ("cocon", {}),
     "centred": ("cocon_centred", {}),
     "queue, accumulated": ("coclr", {"stage2": STAGE | {"accumulate": 2}}),
+    "lack of memory": ("cocon", {"stage2": STAGE | {"accumulate": 2}}),
     "mixed precision": ("cocon", {"amp": "fp16"}),
 }
 
@@ -46,6 +48,9 @@ def first_step(dataset: Path, output: Path, here: World, case: str) -> dict[str,
     # At the usual initial scale the first steps overflow, and are skipped.
     trainer.scaler = torch.amp.GradScaler("cpu", init_scale=8, enabled=trainer.scaler.is_enabled())
     trainer.epoch = trainer.mining_starts_at
+    if case == "lack of memory" and trainer.cache:  # each process at other points, between their exchanges
+        PLACES["loss" if here.leads else "backward of the loss"](trainer, run_out_at(here.rank))
+        PLACES["backward"](trainer, run_out_at(1 + 2 * here.rank))
     batches = list(trainer.loader)[: trainer.accumulate * trainer.batches_per_loss]
     return {
         "terms": trainer.training_step(batches).read(),

@@ -1,4 +1,5 @@
 import itertools
+from collections.abc import Callable
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
@@ -17,6 +18,7 @@ from cocon.training.gradient_cache import GradientCache, Pass
 from cocon.training.memory import footprint_of
 from cocon.training.pretrain import PretrainSettings
 from cocon.training.state import RunState
+from cocon.training.trainer import Trainer
 from cocon.training.view_networks import ViewNetworks
 from tests.training import test_host_waits as host_waits
 from tests.training.small import NETWORK, Job, assert_resumes, silent_context
@@ -78,32 +80,108 @@ def test_kept_activations_save_their_passes_and_change_no_bit(kept: list[Pass]) 
     torch.testing.assert_close(found, step_keeping([]), rtol=0, atol=0)
 
 
-@pytest.mark.parametrize("direction", ["forward", "backward"])
-@pytest.mark.parametrize("failing_pass", range(BATCHES))
-def test_a_lack_of_memory_within_a_pass_changes_no_bit(direction: str, failing_pass: int) -> None:
-    networks = new_networks()
-    passes = itertools.count()
+def run_out_at(call: int) -> Callable[..., None]:
+    """Return a hook that runs out of memory at one of its calls."""
+    calls = itertools.count()
 
     def run_out(*_: object) -> None:
-        if next(passes) == failing_pass:
+        if next(calls) == call:
             raise torch.OutOfMemoryError("CUDA out of memory")
 
-    # In the middle of the encoder, so that half of its statistics or gradients have changed.
-    layer = networks["flow"].encoder.stage2[0].conv1
-    if direction == "forward":
-        layer.register_forward_hook(run_out)
+    return run_out
+
+
+def trainer_with_queue(folder: Path) -> Trainer:
+    """Its step has two losses of two batches of two views."""
+    stage = {"batch_size": 2, "global_batch_size": 4, "accumulate": 2}
+    context = silent_context(RunState(folder, {}))
+    return host_waits.pretraining(context, "coclr", 2, ("rgb", "flow"), stage2=stage, loss={"queue": 12})
+
+
+def state_after_a_step(trainer: Trainer) -> list[Tensor]:
+    trainer.training_step(list(itertools.islice(trainer.loader, 4))).read()
+    return list(trainer.module.state_dict().values())
+
+
+def in_augmentation(trainer: Trainer, hook: Callable[..., None]) -> None:
+    augment = trainer.augment
+    trainer.augment = lambda *arguments: hook() or augment(*arguments)
+
+
+def in_loss(trainer: Trainer, hook: Callable[..., None], *, backward: bool = False) -> None:
+    compute_loss = trainer.compute_loss
+
+    def hooked(*arguments: Any) -> dict[str, Tensor]:
+        values = compute_loss(*arguments)
+        if not backward:
+            hook()
+        elif trainer.model.training:
+            values["loss"].register_hook(hook)
+        return values
+
+    trainer.compute_loss = hooked
+
+
+def middle_layer(trainer: Trainer) -> nn.Module:
+    """Return a layer before which half of an encoder's statistics or gradients have changed."""
+    return trainer.networks["rgb"].encoder.stage2[0].conv1
+
+
+PLACES = {
+    "augmentation": in_augmentation,
+    "forward": lambda trainer, hook: middle_layer(trainer).register_forward_hook(hook),
+    "loss": in_loss,
+    "backward of the loss": partial(in_loss, backward=True),
+    "backward": lambda trainer, hook: middle_layer(trainer).weight.register_hook(hook),
+}
+
+
+@pytest.mark.parametrize("place", PLACES)
+@pytest.mark.parametrize("call", [0, 1])
+def test_a_lack_of_memory_anywhere_in_a_step_changes_no_bit(tmp_path: Path, place: str, call: int) -> None:
+    trainer = trainer_with_queue(tmp_path)
+    PLACES[place](trainer, run_out_at(call))
+    found = state_after_a_step(trainer)
+    torch.testing.assert_close(found, state_after_a_step(trainer_with_queue(tmp_path)), rtol=0, atol=0)
+    assert trainer.cache.kept == PASSES[:2]
+
+
+@pytest.mark.parametrize("place", ["backward", "backward without kept passes", "optimiser"])
+def test_the_driver_gets_the_memory_that_torch_has_cached(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, place: str
+) -> None:
+    empty_cache = Mock()
+    monkeypatch.setattr(torch.cuda, "empty_cache", empty_cache)
+
+    def ask_the_driver(*_: object) -> None:
+        if not empty_cache.called:
+            raise RuntimeError("cuDNN error: CUDNN_STATUS_ALLOC_FAILED")
+
+    trainer = trainer_with_queue(tmp_path)
+    if place == "optimiser":
+        trainer.optimiser.register_step_pre_hook(ask_the_driver)
     else:
-        layer.weight.register_hook(run_out)
-    cache = GradientCache(networks, nullcontext, PASSES)
-    torch.testing.assert_close(step(networks, cache), step_keeping([]), rtol=0, atol=0)
-    assert cache.kept == PASSES[:3]
+        PLACES["backward"](trainer, ask_the_driver)
+    if place == "backward without kept passes":
+        trainer.cache.kept = []
+    state_after_a_step(trainer)
+    assert trainer.optimiser.state
 
 
-def test_a_lack_of_memory_without_kept_activations_is_an_error() -> None:
+@pytest.mark.parametrize(
+    ("error", "attempts"),
+    [
+        (torch.OutOfMemoryError(), 4),
+        (RuntimeError("shapes differ"), 1),
+        (torch.distributed.DistBackendError("NCCL error: Cuda failure 2 'out of memory'"), 1),
+    ],
+)
+def test_a_step_is_given_up_once_it_keeps_nothing(error: Exception, attempts: int) -> None:
     networks = new_networks()
-    networks["rgb"].encoder.register_forward_hook(Mock(side_effect=torch.OutOfMemoryError))
-    with pytest.raises(torch.OutOfMemoryError):
-        step(networks, GradientCache(networks, nullcontext, PASSES))
+    work = Mock(side_effect=error)
+    with pytest.raises(type(error)):
+        GradientCache(networks, nullcontext, PASSES).with_room(work, nn.ModuleDict(networks))
+    assert work.call_count == attempts
 
 
 @pytest.mark.parametrize(("passes_of_rgb", "expected"), [(0, 0), (1.1, 1), (100, 4)])

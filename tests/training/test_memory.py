@@ -39,13 +39,13 @@ def test_the_precision_is_that_of_the_card(settings: dict, bf16: bool, expected:
     assert (need and need.bytes) == expected
 
 
-@pytest.mark.parametrize(("gpus", "per_clip"), [(1, 60), (2, 60), (4, 80)])
-def test_gradient_caching_holds_one_view_at_a_time(gpus: int, per_clip: int) -> None:
+@pytest.mark.parametrize("gpus", [1, 2, 4, 8])
+def test_gradient_caching_holds_one_view_at_a_time(gpus: int) -> None:
     footprints = [Footprint(5, 100, 60), Footprint(5, 30, 20)]
     need = need_of(
         Recipe(), "stage2", footprints, bf16=True, labelled=0, jobs=Jobs(pretrain_stage2={"gpus": gpus})
     )
-    assert need.bytes == 10 + 16 * per_clip
+    assert need.bytes == 10 + 16 * 60
 
 
 def test_a_frozen_encoder_keeps_nothing() -> None:
@@ -56,7 +56,9 @@ def test_the_manual_has_the_need_of_the_papers_recipe(repository: Path) -> None:
     config = load_config(repository / "config.yaml")
     recipe = config.recipes["r18_128"]
     each = [footprint_of(view, recipe.clip, recipe.network) for view in config.views]
-    needs = [need_of(recipe, "stage2", each, bf16=bf16, labelled=0) for bf16 in (True, False)]
+    needs = [
+        need_of(recipe, "stage2", each, bf16=bf16, labelled=0, jobs=config.jobs) for bf16 in (True, False)
+    ]
     page = (repository / "docs" / "training.md").read_text()
     row = re.search(r"^\| `r18_128` \| 16 \| (.*) \|$", page, re.M)
     assert row[1] == " | ".join(f"{need.bytes / 2**30:.1f} GiB" for need in needs)

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 import torch
@@ -33,6 +34,47 @@ def test_no_step_of_pretraining_synchronises(context: Any, preset: str, amp: str
 def test_no_step_with_gradient_caching_synchronises(context: Any, amp: str) -> None:
     stage = {"batch_size": 2, "global_batch_size": 4}
     _no_wait(pretraining(context("cuda"), "cocon", 2, amp=amp, stage2=stage))
+
+
+@pytest.mark.parametrize(("room", "kept"), [(1e12, 3), (0, 0)])
+def test_a_single_batch_keeps_the_views_that_fit(
+    context: Any, monkeypatch: pytest.MonkeyPatch, room: float, kept: int
+) -> None:
+    network = NETWORK.model_copy(update={"dropout": 0.0})
+    on_cpu = pretraining(context("cpu"), "cocon", 4, TRAINED, network, **EXACT)
+    monkeypatch.setattr("cocon.training.trainer.room_for_activations", lambda *_: room)
+    on_gpu = pretraining(context("cuda"), "cocon", 4, TRAINED, network, **EXACT)
+    assert len(on_gpu.cache.kept) == kept
+    assert on_cpu.cache is None
+    assert losses(on_gpu) == pytest.approx(losses(on_cpu), rel=0.02)
+
+
+@pytest.mark.parametrize(
+    ("fits_here", "fits_there", "is_synchronised", "kept"),
+    [
+        (True, True, False, None),
+        (True, False, False, 3),
+        (False, True, False, 0),
+        (True, True, True, None),
+        (True, False, True, 0),
+    ],
+)
+def test_all_processes_cache_gradients_if_one_of_them_must(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    fits_here: bool,
+    fits_there: bool,
+    is_synchronised: bool,
+    kept: int | None,
+) -> None:
+    monkeypatch.setattr("cocon.training.trainer.room_for_activations", lambda *_: 1e12 * fits_here)
+    monkeypatch.setattr(World, "gather", lambda _, fits: [fits, fits_there])
+    monkeypatch.setattr(World, "share", Mock())
+    monkeypatch.setattr("cocon.training.step.DistributedDataParallel", Mock())
+    first_of_two = silent_context(RunState(tmp_path, {}), World(torch.device("cuda"), 0, 2))
+    trainer = pretraining(first_of_two, "cocon", 4, sync_batch_norm=is_synchronised)
+    assert (trainer.cache and len(trainer.cache.kept)) == kept
+    assert (trainer.model is trainer.module) == (kept is not None), "DDP is for trainings without a cache"
 
 
 def test_no_step_of_our_recipe_synchronises(context: Any) -> None:

@@ -24,8 +24,8 @@ _MEMORY = "memory of a job, MB, for a scheduler; doubled, then tripled on a retr
 _PER_GPU_OF_JPEG = 8
 
 
-def _describe_threads(without_gpu: int, per_gpu: int, loads_clips: bool = True) -> str:
-    for_rgb = f", {_PER_GPU_OF_JPEG} for rgb" if loads_clips and per_gpu < _PER_GPU_OF_JPEG else ""
+def _describe_threads(without_gpu: int, per_gpu: int) -> str:
+    for_rgb = f", {_PER_GPU_OF_JPEG} to load clips of rgb" if per_gpu < _PER_GPU_OF_JPEG else ""
     return f"{_THREADS}; null: {without_gpu}, or a GPU's share of the cores ({per_gpu} on a cluster{for_rgb})"
 
 
@@ -74,9 +74,6 @@ class GpuJob(Job):
 class ExtractionJob(GpuJob):
     """Resources for extracting one shard."""
 
-    threads: PositiveInt | None = Field(
-        None, description=_describe_threads(GpuJob.without_gpu, GpuJob.per_gpu, loads_clips=False)
-    )
     max_failed_fraction: Fraction = Field(
         MAX_FAILED_FRACTION,
         description="a shard fails if more than this fraction of its videos cannot be read",
