@@ -6,7 +6,8 @@
 It needs no network. Each part has its share of the minutes, and gets what the earlier ones have left:
 
 - checks: `cocon gpu`;
-- benchmarks: the card's peaks, TV-L1, the paper's trainings from shards, features, and an extraction;
+- benchmarks: the card's peaks, TV-L1, the paper's trainings from shards, features, an extraction, an
+  exchange between cards, and stage 2 with float16 and with `cudnn.benchmark`;
 - run: `snakemake eval_hmdb51` with the paper's networks, for two epochs on rendered videos, and the estimate
   of the whole experiment that follows from its smoke test;
 - tests: those with the mark `gpu`.
@@ -17,9 +18,12 @@ Its last line is one JSON object, name to figure. The exit status is 1 if anythi
 """
 
 import argparse
+import contextlib
+import getpass
 import json
 import os
 import re
+import socket
 import sys
 import tempfile
 import time
@@ -29,7 +33,7 @@ from pathlib import Path
 
 from benchmarks.on_gpu import small_run
 from benchmarks.on_gpu.part import PARTS, REPOSITORY, in_a_process, outcome_of
-from benchmarks.on_gpu.rows import Row, Task, figures, header, line
+from benchmarks.on_gpu.rows import Row, Task, figures, header, line, reason_of
 from cocon.errors import CoConError
 from cocon.machine.gpu.choice import find_gpus
 from cocon.machine.host import processor, put_commands_on_path
@@ -68,14 +72,22 @@ def tests(task: Task) -> Findings:
 #: Each part, and the share of the minutes after which it must have ended.
 SECTIONS = {
     "checks": (checks, 0.15),
-    "benchmarks": (benchmarks, 0.5),
+    "benchmarks": (benchmarks, 0.55),
     "run": (small_run.findings, 0.85),
     "tests": (tests, 1.0),
 }
 
 
+def findings_of(name: str, task: Task) -> Findings:
+    """Yield the findings of a part. If it raises an error, a last row says so."""
+    try:
+        yield from SECTIONS[name][0](task)
+    except Exception as error:
+        yield f"rest of {name}", {"failed": reason_of(error)}
+
+
 def anonymous(text: str) -> str:
-    """Replace the folders of this machine, which may have the user's name in them."""
+    """Replace the folders of this machine, and the names of the machine and its user wherever they stand."""
     folders = {
         sys.prefix: "<python>",
         REPOSITORY: "<clone>",
@@ -83,7 +95,13 @@ def anonymous(text: str) -> str:
         Path.home(): "~",
     }
     for folder, name in folders.items():
-        text = re.sub(rf"{re.escape(str(folder))}(?=/)", name, text)
+        if Path(folder).name:  # in a container, the home may be /
+            text = re.sub(rf"{re.escape(str(folder))}(?![\w-])", name, text)
+    names = {socket.gethostname(): "<host>"}
+    with contextlib.suppress(KeyError, OSError):  # and its user may have no name
+        names[getpass.getuser()] = "<user>"
+    for private, name in names.items():
+        text = re.sub(rf"(?<![A-Za-z0-9]){re.escape(private)}(?![A-Za-z0-9])", name, text)
     return text
 
 
@@ -118,9 +136,9 @@ def main() -> int:
 
         report(f"{find_gpus()}; {len(cores)} cores of {processor()}")
         for name in filter(options.parts.__contains__, SECTIONS):
-            section, share = SECTIONS[name]
+            _, share = SECTIONS[name]
             report(f"\n==== {name}, after {time.time() - began:.0f} s")
-            for finding in section(replace(task, end=began + share * seconds)):
+            for finding in findings_of(name, replace(task, end=began + share * seconds)):
                 if isinstance(finding, tuple):
                     rows[finding[0]] = finding[1]
                 report(finding if isinstance(finding, str) else line(*finding))

@@ -12,7 +12,7 @@ _TOGETHER = 8
 
 
 def measurements(task: Task) -> Iterator[Measurement]:
-    for name in ("bf16", "tf32", "fp32"):
+    for name in ("bf16", "fp16", "tf32", "fp32"):
         yield Measurement(f"card {name}", 5, partial(product, task, name))
     yield Measurement("card copy", 5, partial(copy, task))
     yield Measurement("card upload", 5, partial(upload, task))
@@ -21,7 +21,7 @@ def measurements(task: Task) -> Iterator[Measurement]:
 def product(task: Task, name: str) -> Row:
     """Measure products of square matrices in the precision ``name``."""
     side = 64 if task.quick else 8192
-    dtype = torch.bfloat16 if name == "bf16" else torch.float32
+    dtype = {"bf16": torch.bfloat16, "fp16": torch.float16}.get(name, torch.float32)
     a, b = (torch.randn(side, side, device=task.place).to(dtype) for _ in range(2))
     before = torch.backends.cuda.matmul.allow_tf32
     torch.backends.cuda.matmul.allow_tf32 = name == "tf32"

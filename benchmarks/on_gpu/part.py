@@ -23,7 +23,7 @@ from benchmarks.on_gpu.rows import Row, Task, measured
 REPOSITORY = Path(__file__).resolve().parents[2]
 _MARK = "row of benchmarks.gpu_report: "
 #: The modules that measure the table, the most important first.
-PARTS = ("card", "steps", "tvl1", "extraction", "features")
+PARTS = ("card", "steps", "tvl1", "switches", "exchange", "extraction", "features")
 #: The report shows so many of the last lines of a command.
 _SHOWN_LINES = 60
 

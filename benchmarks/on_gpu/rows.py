@@ -24,7 +24,7 @@ class Task:
         quick: whether sizes are as small as possible.
         end: the deadline, in seconds of ``time.time``.
         cores: those that it may use.
-        peaks: the card's peak rates: TFLOP/s as ``bf16``, ``tf32``, ``fp32``; GB/s as ``copy``.
+        peaks: the card's peak rates: TFLOP/s as ``bf16``, ``fp16``, ``tf32``, ``fp32``; GB/s as ``copy``.
     """
 
     device: str

@@ -5,7 +5,7 @@ import multiprocessing
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import FIRST_EXCEPTION, ProcessPoolExecutor, wait
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -57,12 +57,12 @@ def measurements(task: Task) -> Iterator[Measurement]:
             )
 
 
-def recipe_of(task: Task, workers: int) -> Recipe:
+def recipe_of(task: Task, workers: int, amp: str = "auto") -> Recipe:
     """Return the recipe of the paper, or a tiny one, with so many workers in each training."""
     recipe = load_settings().recipe_of("hmdb51").model_dump(exclude_unset=True)
     stage = {"batch_size": 2, "global_batch_size": 8} if task.quick else {"global_batch_size": 64}
     sizes = {"clip": SMALL_CLIP.model_dump(), "network": SMALL.model_dump()} if task.quick else {}
-    pretraining = {"workers": workers, "stage1": stage, "stage2": stage}
+    pretraining = {"workers": workers, "amp": amp, "stage1": stage, "stage2": stage}
     running = {"pretraining": pretraining, "evaluation": {"finetune": {"workers": workers}}}
     return Recipe.model_validate(merged(recipe, sizes, running))
 
@@ -71,9 +71,9 @@ def repeated(frames: ShardSet) -> list[str]:
     return list(itertools.islice(itertools.cycle(frames.videos), VIDEOS))
 
 
-def pretrainer(task: Task, folder: Path, views: Sequence[str]) -> Trainer:
+def pretrainer(task: Task, folder: Path, views: Sequence[str], amp: str = "auto") -> Trainer:
     """Return the trainer of stage 1 for one view, and of stage 2 for several."""
-    recipe = recipe_of(task, task.cores - 1)
+    recipe = recipe_of(task, task.cores - 1, amp)
     sets = {view: ShardSet.of_folder(folder / view) for view in views}
     clips = ClipDataset(sets, repeated(sets[views[0]]), recipe.clip, recipe.pretraining.augmentation)
     stage, preset = ("stage1", "cpc") if len(views) == 1 else ("stage2", "cocon")
@@ -126,10 +126,15 @@ def together(task: Task, folder: Path) -> Row:
     """Measure the fine-tunings of the four views at the same time, each in a process of its own."""
     context = multiprocessing.get_context("spawn")
     with context.Manager() as manager, ProcessPoolExecutor(len(VIEWS), context) as pool:
-        start = partial(manager.Barrier(len(VIEWS)).wait, task.left())
+        barrier = manager.Barrier(len(VIEWS))
+        start = partial(barrier.wait, task.left())
         rows = {
             view: pool.submit(finetuning, task, folder, view, SHARING_WORKERS[view], start) for view in VIEWS
         }
+        ended, _ = wait(rows.values(), return_when=FIRST_EXCEPTION)
+        barrier.abort()  # or the others would wait for one that has failed
+        for row in ended:
+            row.result()  # raises the first error, and not that of the broken barrier
         rates = {view: row.result()["rate"] for view, row in rows.items()}
     return {"rate": round(sum(rates.values()), 1), "unit": "clips/s", **rates}
 

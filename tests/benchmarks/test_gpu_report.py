@@ -1,11 +1,14 @@
 import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
 import torch
 
 from benchmarks import gpu_report
-from benchmarks.on_gpu import part, tvl1
+from benchmarks.on_gpu import part, steps, tvl1
 from benchmarks.on_gpu.rows import Measurement, Skipped, Task, figures, line, measured
 from cocon.config.schema import Tvl1PresetParameters
 from cocon.machine.gpu.choice import Survey
@@ -65,10 +68,62 @@ def task(seconds: float = 600) -> Task:
 @pytest.mark.thorough
 def test_a_part_runs_in_a_process_and_its_failure_is_a_row(monkeypatch):
     rows = dict(part.in_a_process("card", task()))
-    assert list(rows) == ["card bf16", "card tf32", "card fp32", "card copy", "card upload"]
+    assert list(rows) == ["card bf16", "card fp16", "card tf32", "card fp32", "card copy", "card upload"]
     assert rows["card fp32"]["rate"] > 0
     failure = dict(part.in_a_process("no_part", task()))["no_part"]["failed"]
     assert failure.startswith("exit status 1: ModuleNotFoundError")
+
+
+@pytest.mark.thorough
+def test_two_processes_exchange_a_gradient():
+    row = dict(part.in_a_process("exchange", task()))["exchange between cards"]
+    assert (row["agrees"], row["cards"], row["unit"]) == (True, 2, "ms")
+
+
+def test_a_failed_fine_tuning_keeps_no_other_waiting(monkeypatch, tmp_path):
+    def finetuning(task, folder, view, workers, start):
+        if view == "pose":
+            raise torch.OutOfMemoryError
+        start()
+
+    monkeypatch.setattr(steps, "finetuning", finetuning)
+    monkeypatch.setattr(steps, "ProcessPoolExecutor", lambda count, context: ThreadPoolExecutor(count))
+    with pytest.raises(torch.OutOfMemoryError):
+        steps.together(task(seconds=1e5), tmp_path)
+
+
+def test_the_report_goes_on_after_a_part_that_raises(monkeypatch, tmp_path):
+    def fails(task):
+        yield "begun"
+        raise OSError("no room")
+
+    def works(task):
+        yield "last", {"rate": 1.0, "unit": "s"}
+
+    monkeypatch.setattr(gpu_report, "SECTIONS", {"run": (fails, 0.5), "tests": (works, 1.0)})
+    monkeypatch.setattr(gpu_report, "find_gpus", Mock())
+    monkeypatch.setattr(gpu_report, "put_commands_on_path", Mock())
+    monkeypatch.setattr("os.sched_setaffinity", Mock())
+    monkeypatch.setattr("sys.argv", ["gpu_report", "--output", str(tmp_path / "report.txt")])
+    assert gpu_report.main() == 1
+    last_line = (tmp_path / "report.txt").read_text().splitlines()[-1]
+    assert '"rest of run: failed": "OSError: no room", "last: s": 1.0' in last_line
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("/scratch/pytest-of-alice/pytest-0", "/scratch/pytest-of-<user>/pytest-0"),
+        ("torchinductor_alice, by alice@lab7", "torchinductor_<user>, by <user>@<host>"),
+        ("'/home/a.smith' and /home/a.smith/.cache", "'~' and ~/.cache"),
+        ("malice in lab70", "malice in lab70"),
+    ],
+)
+def test_the_file_names_neither_user_nor_machine(monkeypatch, text, expected):
+    monkeypatch.setattr("getpass.getuser", lambda: "alice")
+    monkeypatch.setattr("socket.gethostname", lambda: "lab7")
+    monkeypatch.setattr(Path, "home", lambda: Path("/home/a.smith"))
+    assert gpu_report.anonymous(text) == expected
 
 
 def test_a_part_is_stopped_when_the_minutes_are_over():

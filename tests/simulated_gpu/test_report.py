@@ -21,14 +21,15 @@ def test_all_parts_end_well_in_one_file_that_names_no_folder(repository: Path, t
     assert done.returncode == 0, done.stdout + done.stderr
     report = file.read_text()
     found = json.loads(report.splitlines()[-1])
-    assert not [name for name in found if name.endswith("skipped")]
+    assert [name for name in found if name.endswith("skipped")] == ["exchange between cards: skipped"]
     for name in (
         "checks: s", "card bf16: TFLOP/s", "tvl1 64x48 exact: agrees", "step check: agrees",
         "stage 2: clips/s", "stage 2: keeping_nothing", "fine-tunings together: pose",
         "features check: agrees", "extraction flow exact: frames/s", "run: s", "the whole experiment: hours",
-        "tests: s",
+        "card fp16: TFLOP/s", "stage 2 cudnn.benchmark: clips/s", "tests: s",
     ):  # fmt: skip
         assert found[name], name
     assert found["stage 2: kept_passes"] == 16
+    assert found["stage 2 fp16: switches"].startswith("fp16")
     assert "Fine-tuning, top-1" in report
     assert str(repository) not in report
