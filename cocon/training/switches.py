@@ -54,10 +54,11 @@ class Switches:
         amp = settings.amp
         if (gpu and not Precision.half) or (amp == "auto" and not gpu):
             amp = "off"
-        elif amp in ("auto", "bf16"):
-            amp = "bf16" if _has_bf16(device) else "off"
-            if amp == "off":
-                _say_no_bf16(device)
+        elif amp in ("auto", "bf16") and not _has_bf16(device):
+            _say_no_bf16(device)
+            amp = "off"
+        elif amp == "auto":
+            amp = "bf16"
         if settings.compile and amp != "off" and not gpu:
             raise ConfigError(
                 f"compile and amp '{amp}' cannot be combined on a CPU: oneDNN's gradients are wrong",
