@@ -26,6 +26,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.machine.exit_status",
     "cocon.machine.gpu",
     "cocon.machine.host",
+    "cocon.machine.host_to_device",
     "cocon.machine.onnx_session",
     "cocon.migrations",
     "cocon.registry.backends",

@@ -81,13 +81,11 @@ def _as_tensor(cutout: Cutout) -> Tensor:
 class Loader(Generic[ItemT]):
     """Loads batches in worker processes, in order. Their cutouts arrive on the device, as ``uint8`` clips.
 
-    For a GPU the batches are in pinned memory, unless that is turned off.
-
     Args:
         dataset: the data set. Its method ``__getitems__``, if it has one, reads the items of a batch.
         batches: the keys of each batch.
         batch_bytes: the most bytes that the cutouts of a batch take.
-        device: where the clips go. Other tensors stay on the host.
+        device: where the clips go. Other tensors stay on the host. For a GPU, all is pinned if it may be.
         workers: processes that load; 0: this one.
         once: the batches are loaded once: the workers end with them.
 
