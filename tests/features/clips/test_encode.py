@@ -15,6 +15,7 @@ from cocon.errors import DatasetError
 from cocon.features.clips import encode
 from cocon.features.clips.encode import apply_to_windows, encode_videos, labelled_ids, usable_videos
 from cocon.features.clips.table import Features, read_features
+from cocon.machine.host_to_device import Pinning
 from cocon.models.network import ViewNetwork
 from cocon.shards import ShardSet, ShardWriter, VideoRecord, codecs
 from cocon.training.network_file import load_network
@@ -73,6 +74,15 @@ def test_half_precision_rounds_but_only_on_a_gpu(striped: Path, monkeypatch: pyt
 @pytest.mark.parametrize("half", [False, True])
 def test_features_of_a_gpu_are_those_of_the_cpu(striped: Path, half: bool) -> None:
     close(encoded(striped, "cuda", half=half), encoded(striped))
+
+
+@pytest.mark.parametrize("options", [[], ["--no-pin-memory"]])
+def test_pinning_can_be_turned_off(
+    striped: Path, monkeypatch: pytest.MonkeyPatch, options: list[str]
+) -> None:
+    monkeypatch.setattr(Pinning, "is_on", True)
+    assert on_masks(striped, "features", "features.h5", *options) == 0
+    assert Pinning.is_on == (not options)
 
 
 def test_clip_of_the_settings_replaces_that_of_the_checkpoint(striped: Path) -> None:

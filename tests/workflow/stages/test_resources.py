@@ -95,9 +95,10 @@ def test_whether_there_is_a_cluster_is_asked_when_jobs_are_planned() -> None:
 def test_every_job_that_is_given_the_gpu_leases_one(workflow: Workflow) -> None:
     write_table(workflow.folder, ["a,x,train", "b,y,train", "c,x,test"])
     recipe = FEW_VIDEOS | {"evaluation": {"protocols": ["linear", "finetune"]}}
-    workflow.configure(document_with(recipe, device="cuda"))
+    workflow.configure(document_with(recipe, device="cuda", jobs={"features": {"pin_memory": False}}))
     lines = workflow.shown("eval_mine", "model_mine").splitlines()
     commands = [" ".join(line.split()) for line in lines if "--device cuda" in " ".join(line.split())]
     (without,) = (command for command in commands if " --gpus 1 " not in command)
     assert "made/shards/rgb/" in without, "decoding has no use for one"
     assert any("cocon model " in command for command in commands)
+    assert {"--no-pin-memory" in command for command in commands if "cocon features " in command} == {True}
