@@ -245,7 +245,9 @@ class Notice:
         return text
 
     def _time(self) -> str:
-        if self.verb == "ablation" or (self.cores and self._hours is None):
+        if self.verb == "ablation":
+            return "estimated for all its trainings, with their disk, in a line of its own after any download"
+        if self.cores and self._hours is None:
             command = with_settings_files(f"cocon plan {self.dataset} --cpus N --gpus N")
             return f"not estimated; `{command}` measures that of eval_{self.dataset}"
         speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self._has_gpu else ""

@@ -18,7 +18,7 @@ from cocon.files.folders import nearest_existing
 from cocon.planning import typical
 from cocon.planning.amount import roles_of
 from cocon.planning.costs import Measured
-from cocon.planning.stages import Plan, plan_class, stages_for, total_hours
+from cocon.planning.stages import Plan, PlannedJobs, plan_class, stages_for, total_hours
 from cocon.registry.forms import CLIPS
 from cocon.shards.format import UNKNOWN
 from cocon.text.terminal import roughly, size_in_words
@@ -63,20 +63,9 @@ class Size:
             gpus: those that jobs may use; on a cluster, any number but 0 if they get some.
         """
         stages = stages_for(verb, replace(self.plan(gpus), cores=cores))
-        if cores is None:
-            where = "if no job waits in the queue"
-        else:
-            where = f"on {counted(cores, 'core')}" + (f" and {counted(gpus, 'GPU')}" if gpus else "")
-        time = roughly(3600 * total_hours(stages, cores, gpus) + typical.SMALL_JOBS_SECONDS)
-        disk = sum(jobs.bytes for stage in stages for jobs in stage) + typical.SMALL_FILES_BYTES
-        results = self.project.config.results.absolute()
-        free = shutil.disk_usage(nearest_existing(results)).free
         medium = "signals" if self.project.config.datasets[self.dataset].in_place_of_videos else "video"
         length = f"{self.seconds / 3600:,.1f} hours" if self.seconds >= 5400 else roughly(self.seconds)
-        return (
-            f"{self.dataset}: {length} of {medium}; expect roughly {time} {where}, "
-            f"and {size_in_words(disk)} of disk ({size_in_words(free)} are free)"
-        )
+        return f"{self.dataset}: {length} of {medium}; {expectation(self.project, stages, cores, gpus)}"
 
     def advice_on_recipe(self, gpus: int) -> str:
         """Return a sentence if many clips and a GPU would allow a larger recipe, and otherwise ""."""
@@ -185,6 +174,18 @@ class Size:
 
     def _reading(self) -> contextlib.AbstractContextManager[object]:
         return reading_of(self.project.config.datasets[self.dataset]).applied()
+
+
+def expectation(project: Project, stages: Sequence[list[PlannedJobs]], cores: int | None, gpus: int) -> str:
+    """Return the time and the disk that some stages need, in words; see :meth:`Size.line`."""
+    if cores is None:
+        where = "if no job waits in the queue"
+    else:
+        where = f"on {counted(cores, 'core')}" + (f" and {counted(gpus, 'GPU')}" if gpus else "")
+    time = roughly(3600 * total_hours(stages, cores, gpus) + typical.SMALL_JOBS_SECONDS)
+    disk = size_in_words(sum(jobs.bytes for stage in stages for jobs in stage) + typical.SMALL_FILES_BYTES)
+    free = shutil.disk_usage(nearest_existing(project.config.results.absolute())).free
+    return f"expect roughly {time} {where}, and {disk} of disk ({size_in_words(free)} are free)"
 
 
 def _evenly(videos: Sequence[Video], count: int) -> Sequence[Video]:

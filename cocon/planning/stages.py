@@ -6,7 +6,7 @@ Only jobs that take time are counted: tables, random encoders, fusing, summary a
 import math
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 from cocon.config.keys_read import running_settings
@@ -191,14 +191,35 @@ class Plan:
         """
         own_shards = self.config.owner_of_shards(self.dataset) == self.dataset
         views = self.config.views_of(self.dataset).encoded_in_training
+        runs = self.runs
         stages = [
             self._extraction() if own_shards else (),
-            [self._pretraining(STAGE1, [view]) for view in views if STAGE1 in self.runs],
-            [self._pretraining(name, views) for name in sorted(self.runs) if name not in (RANDOM, STAGE1)],
+            [self._pretraining(STAGE1, [view], runs[STAGE1]) for view in views if STAGE1 in runs],
+            [self._pretraining(name, views, runs[name]) for name in sorted(runs.keys() - {RANDOM, STAGE1})],
             self._features(),
             self._protocols(),
         ]
         return [jobs for stage in stages if (jobs := list(stage))]
+
+    def of_job(self, rule: str, wildcards: Mapping[str, str]) -> list[PlannedJobs]:
+        """Return the cost of one job of the workflow, or nothing if it takes little time."""
+        view = wildcards.get("view", "pose")
+        match rule:
+            case "extract" | "extract_persons" | "extract_signals":
+                shards = (jobs for jobs in self._extraction() if view in jobs.name.split())
+                return [replace(jobs, count=1, bytes=jobs.bytes / jobs.count) for jobs in shards]
+            case "pretrain_stage1":
+                return [self._pretraining(STAGE1, [view], 1)]
+            case "pretrain_stage2":
+                views = self.config.views_of(self.dataset).encoded_in_training
+                return [self._pretraining(wildcards["pretraining"], views, 1)]
+            case "features" if view_named(view).is_encoded:
+                return [self._encoding(view, 1)]
+            case "evaluate_features":
+                return [self._on_features(wildcards["protocol"], view, 1)]
+            case "finetune":
+                return [self._on_frames(wildcards["protocol"], view, 1)]
+        return []
 
     def _extraction(self) -> Iterator[PlannedJobs]:
         section = self.config.datasets[self.dataset]
@@ -223,12 +244,11 @@ class Plan:
                 0 if views[0] in signals else memory.of_extraction(self.recipe, views[:1], on_gpu=gpus > 0),
             )
 
-    def _pretraining(self, preset: str, views: list[str]) -> PlannedJobs:
-        """Plan all runs of one pretraining. A validation clip costs a third of a training clip."""
+    def _pretraining(self, preset: str, views: list[str], trainings: int) -> PlannedJobs:
+        """Plan some runs of one pretraining. A validation clip costs a third of a training clip."""
         stage = STAGE1 if preset == STAGE1 else "stage2"
         name = views[0] if preset == STAGE1 else preset
         settings = self.recipe.pretraining
-        trainings = self.runs[preset]
         job = getattr(self.config.jobs, f"pretrain_{stage}")
         held_out = settings.validation_fraction
         videos = self.roles.pretrained
@@ -272,15 +292,7 @@ class Plan:
             views += self.config.views_of(self.dataset).teaching
             runs = len({c.run for c in self.cells if c.pretraining == self.recipe.evaluation.delivered})
         for view in [view for view in views if view_named(view).is_encoded] if runs else ():
-            yield PlannedJobs(
-                f"features {view}",
-                "features",
-                runs,
-                videos * self.windows * self._inference_seconds(view),
-                self._threads(self.config.jobs.features, self._gpu),
-                self._gpu,
-                runs * videos * len(ARRAYS) * self.recipe.network.features * _FLOAT_BYTES,
-            )
+            yield self._encoding(view, runs)
         if runs := len({c.run for c in self.cells if c.view in TAUGHT_VIEWS}):
             yield PlannedJobs("teach", "teach", runs, typical.TEACHING_SECONDS, 1, 0)
         for view in self.config.views_of(self.dataset).frozen:
@@ -290,6 +302,12 @@ class Plan:
                 # The file has a twin, from which a changed table takes the known videos.
                 stored = 2 * runs * videos * memory.width_of(self.config, self.dataset, [view]) * _FLOAT_BYTES
                 yield PlannedJobs(f"features {view}", "features", runs, seconds, 1, 0, stored)
+
+    def _encoding(self, view: str, runs: int) -> PlannedJobs:
+        seconds = self.roles.labelled * self.windows * self._inference_seconds(view)
+        threads = self._threads(self.config.jobs.features, self._gpu)
+        stored = runs * self.roles.labelled * len(ARRAYS) * self.recipe.network.features * _FLOAT_BYTES
+        return PlannedJobs(f"features {view}", "features", runs, seconds, threads, self._gpu, stored)
 
     def _protocols(self) -> Iterator[PlannedJobs]:
         counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view not in ENSEMBLES)

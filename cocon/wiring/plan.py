@@ -66,6 +66,15 @@ class Plan:
                     jobs += [("extract", dataset, view) for view in self._config.views_of(dataset).of_video]
         return jobs
 
+    def jobs_of_ablation(self) -> list[tuple[str, dict[str, str]]]:
+        """Return the rule and the wildcards of each job for views or encoders, if the run is an ablation."""
+        nodes = self._workflow.dag.needrun_jobs()
+        jobs = [(self._own_name(node.rule.name), dict(node.wildcards.items())) for node in nodes]
+        is_ablation = "compare" in dict(jobs) or any(goal.verb == "ablation" for goal in self._request.goals)
+        if not is_ablation or self._downloads.are_pending:
+            return []
+        return [(rule, names) for rule, names in jobs if names.keys() & {"view", "shard", "pretraining"}]
+
     def check_settings(self, datasets: Iterable[str]) -> None:
         """Refuse the plugins and settings of some data sets with which a job would fail, or leak."""
         self._check_plugins(datasets)

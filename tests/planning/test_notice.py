@@ -152,10 +152,10 @@ def test_the_stages_are_those_of_the_target(config: Config) -> None:
     assert re.search(fine_tuning, said(config, "eval_hmdb51"))
 
 
-def test_an_ablation_is_named_as_one_and_gets_no_time(config: Config) -> None:
+def test_an_ablation_is_named_as_one_and_gets_its_time_later(config: Config) -> None:
     notice = said(config, "ablation_ucf101")
     assert notice.startswith("Ablation on ucf101: UCF101")
-    assert "time:     not estimated; " in notice
+    assert "time:     estimated for all its trainings" in notice
 
 
 def test_chosen_classes_shorten_everything_but_the_download(config: Config) -> None:

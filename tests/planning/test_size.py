@@ -48,6 +48,27 @@ def test_a_dry_run_gives_the_size_and_names_an_uncut_recording(tmp_path: Path) -
     )
 
 
+def estimate_of(workflow: Workflow, **keys: object) -> tuple[int, float]:
+    """The trainings and the hours of an ablation with long pretrainings."""
+    length = {"steps": None, "epochs": 1_000_000}
+    changes = {f"recipes.small.pretraining.{stage}": length for stage in ("stage1", "stage2")}
+    ablation = {"dataset": "mine", "seeds": 1, "pretrainings": ["cocon"], "protocols": ["linear"], **keys}
+    workflow.configure(with_keys(DOCUMENT, {**changes, "ablations.a": ablation, "device": "cpu"}))
+    output = workflow.run("--dry-run", "ablation_a", "--cores", "1")
+    assert output.count("expect roughly") == 1
+    ((trainings, days),) = re.findall(r"has (\d+) trainings; expect roughly (\S+) days", output)
+    return int(trainings), float(days)
+
+
+def test_an_ablation_counts_its_seeds_and_what_its_variants_share_once(tmp_path: Path) -> None:
+    workflow = Workflow(tmp_path)
+    size_of([3] * 12)
+    trainings, days = estimate_of(workflow)
+    assert estimate_of(workflow, seeds=3) == (3 * trainings, pytest.approx(3 * days, rel=0.1))
+    swept = estimate_of(workflow, sweep={"pretraining.stage2.epochs": [1_000_000, 4_000_000]})
+    assert swept == (trainings + 1, pytest.approx(3 * days, rel=0.1))
+
+
 @pytest.mark.parametrize("lengths", [[1, 1, 1, 30], [200, 300, 400, 900]])
 def test_clips_of_ordinary_variety_are_not_named(lengths: list[int]) -> None:
     assert size_of(lengths).warning_of_long_clips() == ""
