@@ -243,14 +243,13 @@ class ForgottenSettings:
         Args:
             lacking: what :meth:`lacking` has returned.
             first: one of these jobs that follows no other.
-            effect: what the command would do to the results, such as "replace".
+            effect: what the command would do, such as "replace these results: ...".
             way_on: how to do that on purpose.
         """
         if values := {key: value for job in lacking.values() for key, value in self._lost(job).items()}:
             return self._error_without_names(first, values, effect, way_on)
         forgotten = [(job, self._causes(node, job)) for node, job in lacking.items()]
         former = self._former_command(first)
-        titles = listed(sorted({job.title for job, _ in forgotten}), 3, quoted=False)
         causes = {part for _, parts in forgotten for part in parts}
         # Each result may have had other settings.
         files = list(former.files)
@@ -269,11 +268,8 @@ class ForgottenSettings:
         hint = f"keep them with `{shlex.join(words)}`, or {way_on}"
         if kept := self._kept_settings([job for job, _ in forgotten]):
             hint += f"\n  hint: that run has kept all its settings, for --configfile, in {kept}"
-        return ConfigError(
-            f"the command lacks {listed(missing, quoted=False)} of an earlier run, and so would {effect} "
-            f"these results: {titles}",
-            hint,
-        )
+        lacks = listed(missing, quoted=False)
+        return ConfigError(f"the command lacks {lacks} of an earlier run, and so would {effect}", hint)
 
     def _kept_settings(self, jobs: Sequence[Job]) -> Path | None:
         """Return the file of settings of the run that has made some results, if that was a single run."""
@@ -287,8 +283,8 @@ class ForgottenSettings:
         settings = listed([f"{key}: {value}" for key, value in values.items()], 3, quoted=False)
         defaults = self._project.config.results / job.dataset / DEFAULTS_FILE
         return ConfigError(
-            f"the command lacks settings with which {job.dataset} was made ({settings}), and so would "
-            f"{effect} its {job.title.removesuffix(f' of {job.dataset}')}",
+            f"the command lacks settings with which {job.dataset} was made ({settings}), "
+            f"and so would {effect}",
             f"give the `--configfile` of your earlier runs, or restore {defaults} if you have deleted or "
             f"renewed it; or else {way_on}",
         )

@@ -41,6 +41,7 @@ class Metadata:
     def before_planning(self, own_rules: Collection[str]) -> None:
         """Let results count with the times of their content."""
         planning.count_with_times(self._workflow, self._time_of, own_rules)
+        planning.date_jobs(own_rules, self._project.times.has_content_of)
         for dataset, section in self._project.config.datasets.items():
             if section.rendered:
                 self._project.times.load(dataset)

@@ -2,7 +2,7 @@
 
 A damaged result is rebuilt, unless that takes a training. A missing one may have been deleted for its space,
 so it is rebuilt only if that is cheap or a job needs it. Snakemake plans all jobs after a rebuilt result, and
-they are skipped if it comes out the same.
+they are skipped if it comes out the same. So are those whose shards and encoders get their former content.
 
 In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our description of it.
 """
@@ -34,6 +34,7 @@ class Repairs:
 
     Attributes:
         skipped: the planned nodes that did not have to run.
+        has_same_inputs: tells whether a node whose turn has come has the settings and inputs of its last run.
     """
 
     def __init__(self, workflow: Any, project: Project, reruns: Reruns) -> None:
@@ -44,9 +45,9 @@ class Repairs:
         self._lacks_costly_results = cache(self._find_costly_gap)
         self._warn_once = cache(partial(logger.warning, extra={"differs_from_record": True}))
         self._producers: dict[str, Any] = {}
-        #: the planned nodes whose results were up to date by their records, each with its inputs
-        self._current_nodes: dict[Any, list[str]] = {}
-        self._has_same_inputs: dict[Any, bool] = {}
+        #: the planned nodes whose results were up to date by their records, each with their time
+        self._made_at: dict[Any, float] = {}
+        self.has_same_inputs = cache(self._is_current)
         self.skipped: set[Any] = set()
 
     def marker_of_job(self, job: Job) -> list[str]:
@@ -167,17 +168,14 @@ class Repairs:
         self._warn_once(f"{printable(message)}\n  hint: {printable(hint)}")
 
     def before_jobs(self) -> None:
-        """Find the planned nodes that have no reason to run but a repair, their own or an earlier one."""
+        """Find the planned nodes that have no reason to run but their own repair, or their inputs."""
         nodes = set(self._workflow.dag.needrun_jobs()).difference(self._producers.values())
         self._producers |= {file: node for node in nodes for file in node.output}
         for node in nodes:
             times = [self._times.recorded_time(file) or 0 for file in node.output if not file.is_storage]
             made_at = min(times, default=0)
-            if not made_at or self._reruns.is_asked_for(node):
-                continue
-            inputs = self._inputs_of(node)
-            if all(self._is_older(file, made_at) for file in inputs):
-                self._current_nodes[node] = inputs
+            if made_at and not self._reruns.is_asked_for(node):
+                self._made_at[node] = made_at
 
     def _inputs_of(self, node: Any) -> list[str]:
         """Return the inputs that decide a node's results, unlike the checks that an extraction waits for."""
@@ -192,29 +190,28 @@ class Repairs:
             return os.path.exists(file) and os.path.getmtime(file) <= time
         return made_at <= time
 
-    def has_same_inputs(self, node: Any) -> bool:
-        """Return whether a node whose turn has come has the settings and inputs of its last run."""
-        if node not in self._has_same_inputs:
-            inputs = self._current_nodes.get(node)
-            self._has_same_inputs[node] = inputs is not None and all(map(self._is_unchanged, inputs))
-        return self._has_same_inputs[node]
+    def _is_current(self, node: Any, group: Collection[Any] = ()) -> bool:
+        """Return whether a node has the settings and inputs of its last run, if none of ``group`` runs."""
+        if not (made_at := self._made_at.get(node)):
+            return False
+        return all(self._is_unchanged(file, made_at, group) for file in self._inputs_of(node))
 
-    def _is_unchanged(self, file: str) -> bool:
+    def _is_unchanged(self, file: Any, since: float, group: Collection[Any]) -> bool:
+        if not file.is_storage and self._times.has_content_of(file, since):
+            return True
+        if not self._is_older(file, since):
+            return False
         producer = self._producers.get(file)
-        if producer is None or producer in self.skipped:
+        if producer is None or producer in self.skipped or producer in group:
             return True
         return self.has_same_inputs(producer) and self._times.is_as_before(file)
 
     def skip(self, nodes: Collection[Any]) -> bool:
         """Return whether the nodes of a job or group whose turn has come need not run, and note that."""
         for node in nodes:
-            follows_another = any(file in self._producers for file in self._current_nodes.get(node, ()))
-            states = set(map(self._times.state_of, node.output))
-            if not follows_another or not states <= {State.INTACT, State.EDITED}:
+            follows_another = any(file in self._producers for file in self._inputs_of(node))
+            are_whole = set(map(self._times.state_of, node.output)) <= {State.INTACT, State.EDITED}
+            if not follows_another or not are_whole or not self._is_current(node, nodes):
                 return False
-        # What the nodes of a group hand to each other stays as it is if none of them runs.
-        inputs = (file for node in nodes for file in self._current_nodes[node])
-        if not all(self._is_unchanged(file) for file in inputs if self._producers.get(file) not in nodes):
-            return False
         self.skipped.update(nodes)
         return True

@@ -6,9 +6,11 @@ Among the finished results that the plan replaces, it stops for:
 2. those that have classes which the key ``classes`` now leaves out;
 3. those that took :data:`LONG` together, if the cause is another file or key in the command, a correction, or
    a changed video of a public data set. An edit of a setting or of a user's own data asks for its reruns.
+   A training that only gets more epochs loses nothing, and does not count.
+4. those with other settings, if ``--rerun-triggers`` was given to keep them.
 
 ``--touch`` stops for the first two, since the records would then claim settings that the results do not have.
-``--forcerun`` goes on, and a dry run only says that the run would stop.
+``--forcerun`` goes on, so a stop names all that the plan replaces. A dry run only says that it would stop.
 """
 
 import csv
@@ -29,7 +31,6 @@ from cocon.datasets.registry import is_part
 from cocon.errors import ConfigError
 from cocon.shards.writer import work_folder
 from cocon.text.terminal import printable, roughly
-from cocon.text.words import listed
 from cocon.wiring.forgotten_settings import ForgottenSettings
 from cocon.wiring.request import Request
 from cocon.wiring.reruns import Reruns
@@ -80,8 +81,8 @@ class Replacements:
             self._for_forgotten_settings(outdated) or self._for_fewer_classes(dataset, outdated)
             for dataset, outdated in outdated_by_dataset.items()
         ]
-        if not any(errors) and outdated_by_dataset and not self._workflow.touch:
-            errors.append(self._for_long_work())
+        if not any(errors) and not self._workflow.touch:
+            errors.append(self._for_ignored_settings() or self._for_long_work())
         return filter(None, errors)
 
     def _is_outdated(self, job: Job) -> bool:
@@ -92,9 +93,19 @@ class Replacements:
             return bool(self._records.reasons(job))
         return not job.is_training and work_folder(self._records.root / job.results[0]).exists()
 
-    @property
-    def _effect(self) -> str:
-        return "record other settings for" if self._workflow.touch else "replace"
+    def _effect(self, jobs: Jobs) -> str:
+        """Say what going on would do to the results of some jobs, and to all others that it discards."""
+        touch = self._workflow.touch
+        lost = jobs if touch else {**jobs, **self._without_continued(self._replaced())}
+        seconds = self._seconds_of(lost)
+        results = f"results that took {roughly(seconds)} to compute" if seconds >= LONG else "these results"
+        first = self._first_of(lost)
+        certain = {job.title for node, job in lost.items() if node in first or self._is_outdated(job)}
+        verb = "record other settings for" if touch else "replace"
+        effect = f"{verb} {results}: {', '.join(sorted(certain))}"
+        if following := sorted({job.title for job in lost.values()} - certain):
+            effect += f"; and, unless their inputs come out as before, {', '.join(following)}"
+        return effect
 
     def _way_on(self, to_force: str) -> str:
         action = "go on" if self._workflow.touch else "replace them"
@@ -106,7 +117,7 @@ class Replacements:
         if not first or any(map(self._reruns.is_node_forced, first)):
             return None
         way_on = self._way_on(self._to_force(first[0], lacking))
-        return self._settings.error(lacking, lacking[first[0]], self._effect, way_on)
+        return self._settings.error(lacking, lacking[first[0]], self._effect(lacking), way_on)
 
     def _for_fewer_classes(self, dataset: str, outdated: Jobs) -> ConfigError | None:
         original = self._config.original_of(dataset)
@@ -127,43 +138,62 @@ class Replacements:
             return None
         # Forcing the extractions themselves would discard the frames of the classes that stay.
         to_force = self._to_force(first[0], losing) if self._workflow.touch else "index"
+        effect = self._effect(losing)
         return ConfigError(
-            f"`classes` leaves out videos that {dataset} was made with, and so the run would {self._effect} "
-            f"these results: {_titles(losing)}",
+            f"`classes` leaves out videos that {dataset} was made with, and so the run would {effect}",
             f"{_NEW_FOLDER}, or {self._way_on(to_force)}",
         )
 
+    def _for_ignored_settings(self) -> ConfigError | None:
+        jobs = self._replaced() if self._reruns.wants_to_ignore_settings else {}
+        for node, job in jobs.items():
+            is_changed = self._records.settings(job) and self._records.has_other_settings(job)
+            if is_changed and not self._records.fault(job) and not self._reruns.is_node_forced(node):
+                return ConfigError(
+                    f"--rerun-triggers cannot ignore changed settings, which {self._effect(jobs)}",
+                    "`--touch` keeps the results as they are; to replace them, add `params` to the triggers",
+                )
+        return None
+
     def _for_long_work(self) -> ConfigError | None:
         dag = self._workflow.dag
-        planned = self._reruns.with_costly_jobs(dag.needrun_jobs())
-        replaced = {node: job for node, job in planned if self._loses_work(job)}
+        replaced = self._replaced()
         first = self._first_of(replaced)
-        is_continued = any(map(self._records.is_pending, replaced.values()))
-        if is_continued or any(map(self._reruns.is_node_forced, first)):
+        was_accepted = any(map(self._records.is_pending, replaced.values()))
+        if was_accepted or any(map(self._reruns.is_node_forced, first)):
             return None
-        causes = {node: cause for node in first if (cause := self._unasked_cause(replaced[node]))}
+        causes = {node: cause for node in first if (cause := self._unasked_cause(node, replaced[node]))}
         unasked = {node: replaced[node] for node in dag.bfs(dag.depending, *causes) if node in replaced}
-        seconds = self._seconds_of(unasked)
-        if seconds < LONG:
+        lost = self._without_continued(unasked)
+        if self._seconds_of(lost) < LONG:
             return None
         node, cause = next(iter(causes.items()))
         return ConfigError(
-            f"the run would replace results that took {roughly(seconds)} to compute: {_titles(unasked)}; "
-            f"the cause: {cause}",
+            f"the run would {self._effect(lost)}; the cause: {cause}",
             f"{_NEW_FOLDER}, or accept them as they are with `--touch`, or "
             f"{self._way_on(self._to_force(node, unasked))}",
         )
 
-    def _loses_work(self, job: Job) -> bool:
-        """Return whether a job discards its stored result. An extraction keeps the frames of its videos."""
+    def _replaced(self) -> Jobs:
+        planned = self._reruns.with_costly_jobs(self._workflow.dag.needrun_jobs())
+        return {node: job for node, job in planned if self._replaces(job)}
+
+    def _without_continued(self, jobs: Jobs) -> Jobs:
+        first = set(self._first_of(jobs))  # a training starts anew if one of its inputs is replaced
+        return {node: job for node, job in jobs.items() if node not in first or not job.continues()}
+
+    def _replaces(self, job: Job) -> bool:
+        """Return whether a job replaces its stored result. An extraction keeps the frames of its videos."""
         is_in_bucket = self._config.shard_storage and not job.is_training
         if not (is_in_bucket or (self._records.root / job.results[0]).exists()):
             return False
         return job.is_training or bool(self._records.settings(job) and self._records.has_other_settings(job))
 
-    def _unasked_cause(self, job: Job) -> str:
-        """Return why a job's record is out of date, or "" if the user's own edit is the cause."""
+    def _unasked_cause(self, node: Any, job: Job) -> str:
+        """Return why a job's results are out of date, or "" if the user's own edit is the cause."""
         reasons = ", ".join(self._records.reasons(job))
+        if not reasons and self._workflow.dag.reason(node).updated_input:
+            reasons = "an earlier run has replaced their inputs"
         if has_new_defaults(job.dataset):
             return ""
         if self._records.fault(job):
@@ -198,10 +228,6 @@ class Replacements:
         """Return what ``--forcerun`` takes for a node: its rule, unless that would repeat further results."""
         is_whole_rule = all(other in replaced for other in self._workflow.dag.jobs if other.rule is node.rule)
         return str(node.rule.name if is_whole_rule or node.output[0].is_storage else node.output[0])
-
-
-def _titles(jobs: Jobs) -> str:
-    return listed(sorted({job.title for job in jobs.values()}), 3, quoted=False)
 
 
 def _seconds_in_log(file: Path) -> float:

@@ -19,7 +19,6 @@ from snakemake.logging import logger
 from snakemake.settings.types import RerunTrigger
 
 from cocon.datasets.findings import named
-from cocon.errors import ConfigError
 from cocon.registry.rules import rule_named
 from cocon.text.terminal import printable
 from cocon.wiring.patches import options, planning
@@ -58,6 +57,7 @@ class Reruns:
     Attributes:
         datasets: the data sets of all jobs that were considered so far, up to date or not.
         own_rules: the names of our rules, and of a user's that inherit from them.
+        wants_to_ignore_settings: whether ``--rerun-triggers`` leaves out ``params``.
     """
 
     def __init__(self, workflow: Any, project: Project, own_name: Callable[[str], str]) -> None:
@@ -67,12 +67,13 @@ class Reruns:
         self._records = project.records
         self._job_functions: dict[object, Callable[[Any], Job]] = {}
         self._prepared_nodes: set[Any] = set()
+        self._demanded_nodes: set[Any] = set()
         self._forced_rules: set[Any] = set()
         self._forced_files: set[str] = set()
         self._changed_results: set[tuple[str, ...]] = set()
         self._said: set[str] = set()
         self._named_files: dict[tuple[str, str], str] = {}
-        self._wants_to_ignore_settings = False
+        self.wants_to_ignore_settings = False
         self.own_rules: set[str] = set()
         self.datasets: set[str] = set()
 
@@ -89,7 +90,7 @@ class Reruns:
         triggers = set(self._workflow.dag_settings.rerun_triggers)
         is_from_our_profile = triggers == _TRIGGERS_OF_PROFILES and not _names_triggers()
         of_other_rules = set(RerunTrigger) if is_from_our_profile else set(triggers)
-        self._wants_to_ignore_settings = _names_triggers() and RerunTrigger.PARAMS not in triggers
+        self.wants_to_ignore_settings = _names_triggers() and RerunTrigger.PARAMS not in triggers
         if triggers == set(RerunTrigger) and not _names_triggers():
             triggers = set()  # Snakemake's default without a profile, which would repeat all after an upgrade
         self._records.repeats_edited_code = RerunTrigger.CODE in triggers
@@ -169,35 +170,15 @@ class Reruns:
         forced = self._workflow.dag_settings.forcerun
         if forced and not any(dag.needrun_jobs()) and not self._workflow.dag_settings.until:
             raise options.nothing_selected("--forcerun", map(str, forced))
-        if not self._workflow.touch and not any(dag.reason(node).forced for node in dag.needrun_jobs()):
-            pretrainings = [
-                node for node in dag.needrun_jobs() if rule_named(self._own_name(node.rule.name)).pretrains
-            ]
-            for _, job in self.with_jobs(pretrainings):
-                given_encoders.refuse_to_overwrite(self._project, job)
-        if not self._workflow.touch:
-            planned = list(self.with_jobs(dag.needrun_jobs()))
-            self._refuse_unwanted_reruns(planned)
-            check_extractions(self._project, [(job, self.starts_afresh(node, job)) for node, job in planned])
-            self._explain_trainings(planned)
-
-    def _refuse_unwanted_reruns(self, planned: Iterable[tuple[Any, Job]]) -> None:
-        """Stop if ``--rerun-triggers`` was given to keep the costly results that changed settings replace."""
-        if not self._wants_to_ignore_settings:
+        if self._workflow.touch:
             return
-        for node, job in planned:
-            is_changed = (
-                job.is_costly and self._records.settings(job) and self._records.has_other_settings(job)
-            )
-            if is_changed and not self._records.fault(job) and not self.is_node_forced(node):
-                error = ConfigError(
-                    f"--rerun-triggers cannot ignore changed settings, which replace the {job.title}",
-                    "`--touch` keeps the results as they are; to replace them, add `params` to the triggers",
-                )
-                if not self._workflow.dryrun:
-                    raise error
-                logger.warning(printable(f"A run would stop: {error}", keep="\n"))
-                return
+        planned = list(self.with_jobs(dag.needrun_jobs()))
+        if not any(dag.reason(node).forced for node in dag.needrun_jobs()):
+            for node, job in planned:
+                if rule_named(self._own_name(node.rule.name)).pretrains:
+                    given_encoders.refuse_to_overwrite(self._project, job)
+        check_extractions(self._project, [(job, self.starts_afresh(node, job)) for node, job in planned])
+        self._explain_trainings(planned)
 
     def _explain_trainings(self, planned: Iterable[tuple[Any, Job]]) -> None:
         """Say why each finished training runs again, where its record has not, and name the files."""
@@ -221,7 +202,11 @@ class Reruns:
         self._prepared_nodes.update(nodes)
         # Nothing but the command line repeats these, so the next command would not know of them.
         forced = [node for node in nodes if dag.reason(node).forced or self._is_repeated_for_code(node)]
-        pending = set(dag.bfs(dag.depending, *forced))
+        # One that is out of date anyway is forced past a stop, and what follows it depends on what comes out.
+        current = [node for node in forced if not self._has_changed(node, "params")]
+        demanded = [*filter(self.is_node_forced, current), *filter(self._is_repeated_for_code, forced)]
+        self._demanded_nodes.update(dag.bfs(dag.depending, *demanded))
+        pending = {*forced, *filter(self.is_asked_for, dag.bfs(dag.depending, *forced))}
         for _, job in self.with_jobs(pending.intersection(nodes)):
             self._records.mark_pending(job)
         self._records.save()
@@ -240,7 +225,7 @@ class Reruns:
 
     def is_asked_for(self, node: Any) -> bool:
         """Return whether the command line or its record repeats a node, whatever becomes of its inputs."""
-        if self.is_node_forced(node) or self._is_repeated_for_code(node):
+        if self.is_node_forced(node) or node in self._demanded_nodes:
             return True
         return any(job.results in self._changed_results for _, job in self.with_jobs([node]))
 

@@ -44,6 +44,7 @@ class Job:
         code: the version of the source code whose edits would change the results.
         outdated: returns why finished results do not follow a setting that ``depends`` cannot show, or "".
         is_training: whether finished results are so costly that they are kept until new ones are complete.
+        continues: returns whether a finished training would only get more epochs, and so lose none.
         caches: files from which the job takes over its former work, unless it is forced.
         rows: what messages call the rows of its table of videos.
         names_videos: whether a run says that its videos have changed. Otherwise only the manifest's job does.
@@ -64,6 +65,7 @@ class Job:
     code: CodeVersion = field(default_factory=dict)
     outdated: Callable[[], str] = field(default=str, compare=False)
     is_training: bool = False
+    continues: Callable[[], bool] = field(default=bool, compare=False)
     caches: Sequence[Path] = ()
     rows: str = "videos"
     names_videos: bool = True

@@ -203,7 +203,9 @@ def test_fit_goes_on(project: Workflow, monkeypatch: pytest.MonkeyPatch):
 
 
 def test_triggers_that_are_meant_to_keep_a_training_do_not_replace_it(project: Workflow):
-    refusal = "--rerun-triggers cannot ignore changed settings, which replace the encoders by cocon"
+    refusal = (
+        "--rerun-triggers cannot ignore changed settings, which replace these results: encoders by cocon"
+    )
     (project.folder / "cheap.yaml").write_text("seed: 0")
     assert refusal not in project.run("-n", *given(), "--rerun-triggers", "mtime")
     (project.folder / "long.yaml").write_text("seed: 0")

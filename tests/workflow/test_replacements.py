@@ -109,6 +109,28 @@ def test_the_time_of_what_follows_counts_and_that_of_all_attempts(project: Workf
     assert forcerun_in(output) == ["--forcerun", "pretrain_stage1"]
 
 
+def test_a_stop_names_the_long_work_of_other_causes_and_data_sets(project: Workflow):
+    took(project, 72)
+    project.configure(with_keys(DOCUMENT, {"recipes.r.extraction.flow.short_side": 200}))
+    output = project.fail("pretrain_mine", "pretrain_ucf", "--configfile", "part.yaml")
+    (stop,) = re.findall("`classes` leaves out .* took 3 days to compute: (.*)", output)
+    for title in ("flow", "encoders by stage1", "encoders by cocon"):
+        assert f"{title} of mine" in stop
+        assert f"{title} of ucf" in stop
+
+
+@pytest.mark.thorough
+def test_the_way_past_a_stop_replaces_no_encoders_that_have_outlasted_a_test_video(project: Workflow):
+    (project.folder / "flow.yaml").write_text("recipes: {r: {extraction: {flow: {short_side: 200}}}}")
+    project.run("extract_mine", "--touch", "--configfile", "flow.yaml")
+    write_table(project.folder, [*ROWS, "e,x,test"])
+    targets = ["pretrain_mine", "extract_mine"]
+    stop = project.fail(*targets)
+    assert "these results: flow of mine\n" in stop
+    assert "pretrain_stage2" not in project.plan(*targets, *forcerun_in(stop))
+    assert "pretrain_stage2" in project.plan(*targets, "--forcerun", "extract")
+
+
 @pytest.mark.parametrize(("entries", "stops"), [({}, True), ({"pending": True}, False)])
 def test_a_correction_of_days_asks_once(project: Workflow, entries: dict[str, bool], stops: bool):
     took(project, 72)

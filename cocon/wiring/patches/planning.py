@@ -180,7 +180,6 @@ def count_with_times(
         return await time_on_disk(file, *arguments, **named) if time is None else Mtime(local=time)
 
     replace(file_class, "mtime_uncached", counted_time)
-    _ignore_benchmarks(own_rules)
     with optional():
         check_clocks = internal(workflow.dag, "check_output_mtime")
 
@@ -192,8 +191,8 @@ def count_with_times(
 
 
 @optional()
-def _ignore_benchmarks(rule_names: Collection[str]) -> None:
-    """Keep Snakemake from repeating a job of these rules only because its benchmark is an old file."""
+def date_jobs(rule_names: Collection[str], has_content_of: Callable[[str, float], bool]) -> None:
+    """Repeat no job of these rules for an old benchmark, or for newer inputs that hold what it has read."""
     job_class = internal(jobs, "Job")
     with_benchmark = internal(job_class, "output_mintime.fget")
 
@@ -201,7 +200,12 @@ def _ignore_benchmarks(rule_names: Collection[str]) -> None:
         if job.rule.name not in rule_names:
             return await with_benchmark(job)
         times = [(await file.mtime()).local_or_storage() for file in job.output if await file.exists()]
-        return min(times, default=None)
+        if (made_at := min(times, default=None)) is None:
+            return None
+        newer = [file for file in job.input if await file.exists() and await file.is_newer(made_at)]
+        if any(file.is_storage or not has_content_of(file, made_at) for file in newer):
+            return made_at
+        return max([(await file.mtime()).local_or_storage() for file in newer], default=made_at)
 
     replace(job_class, "output_mintime", property(oldest_output))
 

@@ -10,12 +10,12 @@ from cocon.shards.format import shard_hash
 
 def is_editable(file: Path) -> bool:
     """Return whether users may put their own in the place of a result: text, encoders, shards and videos."""
-    return _is_shard(file) or file.suffix not in (".h5", ".npz", ".onnx")
+    return is_shard(file) or file.suffix not in (".h5", ".npz", ".onnx")
 
 
 def is_cut_short(file: Path) -> bool:
     """Return whether a result ends too early, as far as its format shows that."""
-    if _is_shard(file):
+    if is_shard(file):
         return not shard_hash(file)
     try:
         match file.suffix:
@@ -37,7 +37,8 @@ def is_cut_short(file: Path) -> bool:
     return file.stat().st_size == 0
 
 
-def _is_shard(file: Path) -> bool:
+def is_shard(file: Path) -> bool:
+    """Return whether a result is a shard, by its path."""
     return file.suffix == ".h5" and file.parent.parent.name == "shards"
 
 

@@ -19,7 +19,7 @@ from cocon.shards.format import shard_hash
 from cocon.workflow.records.store import FOLDER, read, write_record
 
 #: About so many former versions of an output are recognised.
-_VERSIONS = 16
+VERSIONS = 16
 
 Sources = dict[str, tuple[float, dict[str, str]]]
 
@@ -33,18 +33,20 @@ class Content(NamedTuple):
             There are none until a run has read the output.
         sources: the time and the hashes of inputs that it was made from, by their paths among the results.
         former: the hashes that its files had after earlier runs, which tell such a file from an edit.
+        versions: of a shard or an encoder, the time and the hashes of its earlier contents, the newest first.
     """
 
     time: float
     hashes: dict[str, str]
     sources: Sources
     former: Sequence[str] = ()
+    versions: Sequence[tuple[float, dict[str, str]]] = ()
 
     @property
     def history(self) -> list[str]:
         """The ``former`` of the content that replaces this one."""
         hashes = list(dict.fromkeys([*self.hashes.values(), *self.former]))
-        return hashes[: _VERSIONS * max(1, len(self.hashes))]
+        return hashes[: VERSIONS * max(1, len(self.hashes))]
 
 
 class Output(NamedTuple):

@@ -9,6 +9,7 @@
 * ``code``: the version of the source code, for shards and the results of neural networks.
 * ``run``: the name of the run that has made it; see :mod:`cocon.workflow.records.runs`.
 * ``fault``: why the result is out of date, if a mended fault has touched it; see :mod:`cocon.corrections`.
+* ``touched``: true if ``--touch`` has recorded other settings or code than the result was made with.
 * ``pending``: true if a rerun of the job has been asked for, and has not finished.
 """
 
@@ -153,6 +154,10 @@ class Records:
         """Return the version of the source code that a job's results were made with."""
         return dict(self._record(job.results[0]).get("code", {}))
 
+    def was_touched(self, job: Job) -> bool:
+        """Return whether a job's results were made with other settings or code than their record has."""
+        return bool(self._record(job.results[0]).get("touched"))
+
     def is_pending(self, job: Job) -> bool:
         """Return whether a rerun of a job has been asked for, and has not finished."""
         return any(self._record(result).get("pending") for result in job.results)
@@ -245,6 +250,8 @@ class Records:
             accepted = {"with": job.depends, "code": job.code, "pending": False, "gone": [], "fault": ""}
             if outdated := job.outdated():
                 accepted["accepted"] = outdated
+            if self.changes(job) or self.edited_code(job):
+                accepted["touched"] = True
             self.note(job.results, accepted)
             return
         recorded = self.settings(job)

@@ -18,8 +18,10 @@ from typing import NamedTuple
 from cocon.errors import CoConError
 from cocon.files import write_text
 from cocon.files.ownership import TIMESTAMP
-from cocon.workflow.records.damage import is_cut_short, is_editable
+from cocon.registry.pretrainings import STAGE2_FOLDER
+from cocon.workflow.records.damage import is_cut_short, is_editable, is_shard
 from cocon.workflow.records.outputs import (
+    VERSIONS,
     Content,
     Output,
     Sources,
@@ -155,6 +157,23 @@ class ResultTimes:
             verdict is not None and os.path.exists(path) and verdict.content.hashes == self._hashes_of(path)
         )
 
+    def has_content_of(self, path: str, then: float) -> bool:
+        """Return whether a shard or an encoder holds what it held at a time, whatever it has held since."""
+        path = os.path.normpath(path)
+        hashes = next((hashes for made_at, hashes in self._versions_of(path) if made_at <= then), None)
+        if not hashes or not os.path.exists(path):
+            return False
+        return hashes == (self._hashes_of(path) if path in self._replaced else self._with_hashes(path).hashes)
+
+    def _versions_of(self, path: str) -> list[tuple[float, dict[str, str]]]:
+        """Return the known contents of an output. There are none if jobs may have read an unknown one."""
+        verdict = self._verdict(path)
+        # Another result may be equal, although a file that its readers find beside it is not.
+        stands_alone = is_shard(Path(path)) or path.endswith((".safetensors", STAGE2_FOLDER))
+        if not stands_alone or verdict is None or verdict.state not in (State.INTACT, State.MISSING):
+            return []
+        return [(verdict.content.time, verdict.content.hashes), *verdict.content.versions][:VERSIONS]
+
     def _output(self, path: str) -> Output | None:
         if path.startswith(self._prefix):
             dataset, separator, _ = path.removeprefix(self._prefix).partition(os.sep)
@@ -288,7 +307,8 @@ class ResultTimes:
                 else:
                     made_at = max(os.path.getmtime(path), earliest)
                 former = self._verdicts[path].content.history if path in self._verdicts else []
-                self._verdicts[path] = _Verdict(State.INTACT, Content(made_at, {}, sources, former))
+                content = Content(made_at, {}, sources, former, self._versions_of(path))
+                self._verdicts[path] = _Verdict(State.INTACT, content)
                 self._replaced.discard(path)
 
     def _newest_of_each_folder(self, inputs: Iterable[str]) -> Sources:

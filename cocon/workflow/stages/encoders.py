@@ -20,6 +20,7 @@ from cocon.config.keys_read import (
     running_settings,
 )
 from cocon.errors import CoConError
+from cocon.files import fingerprint
 from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1, start_of, without_checkpoints
 from cocon.training.source_code import loss_fingerprint, network_code, training_code
 from cocon.versions import STAGES
@@ -31,7 +32,7 @@ from cocon.workflow.stages.distillation import teach
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
 from cocon.workflow.stages.precision import other_precision
-from cocon.workflow.stages.training_data import TrainingData
+from cocon.workflow.stages.training_data import TrainingData, is_newer
 
 
 def initialise(project: Project, dataset: str, run: str, view: str) -> Job:
@@ -76,6 +77,8 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     if global_batch := getattr(recipe.pretraining, stage).global_batch_on(job.processes):
         settings = merged(settings, {"pretraining": {stage: {"global_batch_size": global_batch}}})
     log = paths.log(dataset, run, pretraining, views[0])
+    state = f"{paths.run(dataset, run)}pretrain/.state"
+    purpose = {"stage": stage, "loss": preset, "views": "+".join(views), "split": split}
     data = TrainingData(project, dataset, split, paths.views_read(dataset, views), log)
     training = project.job(
         log,
@@ -103,7 +106,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         seed=seed,
         device=project.device_of(dataset),
         settings=merged(settings, {"pretraining": running_settings(job, recipe.pretraining)}),
-        state=f"{paths.run(dataset, run)}pretrain/.state",
+        state=state,
         shard_count=config.shard_count(dataset),
     )
     training = replace(
@@ -133,7 +136,30 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
             return ()
         return ("videos", "shards")
 
-    return replace(training, ignored_inputs=ignored_inputs)
+    continues = partial(_continues, project, training, preset, Path(state, "finished", fingerprint(purpose)))
+    return replace(training, ignored_inputs=ignored_inputs, continues=continues)
+
+
+def _continues(project: Project, training: Job, preset: str, finished: Path) -> bool:
+    """Return whether a training only gets longer, and has left a checkpoint in the folder ``finished``.
+
+    It leaves one only if its epochs do not depend on its length; see :mod:`cocon.training.state`.
+    """
+    records = project.records
+    steps = [int(file.stem.removeprefix("step_")) for file in finished.glob("step_*.pt")]
+    if not steps or records.fault(training) or records.edited_code(training) or records.was_touched(training):
+        return False
+    log = str(records.root / training.results[0])
+    if any(is_newer(project, file, log) for file in training.inputs["start"]):
+        return False
+    changes = records.changes(training)
+    for key, (then, now) in changes.items():
+        stage, _, unit = key.removeprefix("pretraining.").partition(".")
+        decides_mining = stage == STAGE1 and PRESETS[preset].queues
+        done = {"epochs": then, "steps": max(steps)}.get(unit)
+        if decides_mining or not (then and now and done and done < now):
+            return False
+    return bool(changes)
 
 
 def _initial_encoders_are_kept(

@@ -19,7 +19,7 @@ from cocon.shards.format import FileState
 from cocon.workflow.jobs import LABELLED_VIDEOS, IsForced, Job
 from cocon.workflow.project import Project
 from cocon.workflow.stages import extraction, observed
-from cocon.workflow.stages.training_data import extraction_settings, is_extraction_forced, is_newer
+from cocon.workflow.stages.training_data import extraction_settings, is_extraction_forced, is_newer, writers
 
 
 @dataclass(frozen=True)
@@ -74,7 +74,8 @@ class FinetuningData:
         inputs = [self._manifest, *self.project.paths.shards_read(self.dataset, self.views)]
         if not os.path.exists(self._manifest) or any(map(self._is_newer, inputs)):
             return {}
-        if any(map(records.reasons, self._extraction_jobs())):
+        jobs = (job for view in self.views for job in writers(self.project, self.dataset, view))
+        if any(map(records.reasons, jobs)):
             return {}
         if not records.reasons(self._manifest_job()):
             return self.depends()
@@ -115,18 +116,6 @@ class FinetuningData:
     def _manifest_job(self) -> Job:
         suffix = self.project.table_suffix(self.dataset, self.split)
         return extraction.index(self.project, self.dataset, suffix)
-
-    def _extraction_jobs(self) -> list[Job]:
-        config = self.project.config
-        owner = config.owner_of_shards(self.dataset)
-        jobs = []
-        for view in self.views:
-            if view in config.stored_signals_of(self.dataset):
-                jobs.append(observed.extract_signals(self.project, owner, view))
-                continue
-            for number in range(config.shard_count(self.dataset)):
-                jobs.append(extraction.extract(self.project, owner, f"{number:05d}", view))
-        return jobs
 
     def _is_newer(self, path: str) -> bool:
         return is_newer(self.project, path, self.classifier)

@@ -6,7 +6,7 @@ out of its inputs. (Snakemake's ``ancient`` would hide the reasons of all later 
 """
 
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import partial
 
@@ -149,19 +149,12 @@ class TrainingData:
         """Return the jobs whose records would show a change of the list of videos."""
         config = self.project.config
         owner = config.owner_of_shards(self.dataset)
-
-        def extractions(view: str) -> list[Job]:
-            numbers = range(config.shard_count(self.dataset))
-            return [extraction.extract(self.project, owner, f"{number:05d}", view) for number in numbers]
-
-        jobs = [observed.extract_signals(self.project, owner, view) for view in self._observed]
-        for origin in self._second_videos:
-            jobs += extractions(origin + SECOND_VIDEO)
-        for view in config.datasets[owner].precomputed.keys() & self.views:
-            jobs += extractions(view)
+        views = [*self._observed, *(origin + SECOND_VIDEO for origin in self._second_videos)]
+        views += config.datasets[owner].precomputed.keys() & self.views
+        jobs = [job for view in views for job in writers(self.project, self.dataset, view)]
         if jobs or os.path.exists(self.table):
             return [self._table_job(), *jobs]
-        return extractions(self.views[0])
+        return list(writers(self.project, self.dataset, self.views[0]))
 
     def _newer(self, path: str) -> bool:
         """Return whether a file was written after the training."""
@@ -189,9 +182,21 @@ def is_extraction_forced(project: Project, dataset: str, views: Iterable[str], i
         if view in config.stored_signals_of(dataset):
             rule = "extract_signals"
         shards = [shard for name in extracted_together for shard in project.paths.shards(dataset, name)]
-        if is_forced([rule], shards):
+        # A view that gets other settings is forced past a stop. These are in the records of trainings too.
+        changes = (key for job in writers(project, dataset, view) for key in project.records.changes(job))
+        if is_forced([rule], shards) and not any(key.startswith("extraction.") for key in changes):
             return True
     return False
+
+
+def writers(project: Project, dataset: str, view: str) -> Iterator[Job]:
+    """Yield the jobs that write the shards from which a data set reads a view."""
+    owner = project.config.owner_of_shards(dataset)
+    if view in project.config.stored_signals_of(dataset):
+        yield observed.extract_signals(project, owner, view)
+        return
+    for number in range(project.config.shard_count(dataset)):
+        yield extraction.extract(project, owner, f"{number:05d}", view)
 
 
 def is_newer(project: Project, path: str, other: str) -> bool:
