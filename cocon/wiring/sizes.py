@@ -43,14 +43,14 @@ def announce_ablation(project: Project, machine: Machine, plan: Plan) -> bool:
     jobs = plan.jobs_of_ablation()
     if not (trainings := sum(bool(rule_named(rule).trains) for rule, _ in jobs)):
         return False
-    from cocon.planning.size import Size, expectation
+    from cocon.planning import size, stages
 
     gpus = machine.gpus.of_run
-    costs_of = cache(lambda dataset: replace(Size(project, dataset).plan(gpus), cores=machine.cores()))
-    stages = defaultdict(list)
+    costs_of = cache(lambda dataset: replace(size.Size(project, dataset).plan(gpus), cores=machine.cores()))
+    by_rule: dict[str, list[stages.PlannedJobs]] = defaultdict(list)
     for rule, wildcards in jobs:
-        stages[rule] += costs_of(wildcards["dataset"]).of_job(rule, wildcards)
-    expected = expectation(project, list(filter(None, stages.values())), machine.cores(), gpus)
+        by_rule[rule] += costs_of(wildcards["dataset"]).of_job(rule, wildcards)
+    expected = size.expectation(project, list(filter(None, by_rule.values())), machine.cores(), gpus)
     logger.info(f"this run has {counted(trainings, 'training')}; {expected}", extra={"decision": True})
     return True
 
