@@ -20,7 +20,7 @@ from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.times import frame_times
 from cocon.inference.views.windows import Windows
 from cocon.own.tables.inputs import videos_from
-from cocon.timelines.annotations import read_annotations
+from cocon.timelines.annotations.read import read_annotations
 from cocon.timelines.recordings.listing import annotated_time
 from tests.http_server import serving
 from tests.inference.project import CLASSES, write_video

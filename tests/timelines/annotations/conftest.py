@@ -3,7 +3,7 @@ import shutil
 import pytest
 
 from cocon.config.schema import Columns
-from cocon.timelines.annotations import read_annotations
+from cocon.timelines.annotations.read import read_annotations
 from tests.video_files import moving, write
 
 

@@ -6,7 +6,8 @@ import openpyxl
 import pytest
 
 from cocon.errors import DatasetError
-from cocon.timelines.annotations import NONE, read_annotations
+from cocon.timelines.annotations import NONE
+from cocon.timelines.annotations.read import read_annotations
 
 AGGREGATED_7 = (
     "Observation id\tMedia file\tTotal length\tSubject\tBehavior\tBehavior type\tStart (s)\tStop (s)\n"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cocon.timelines.annotations import read_annotations
+from cocon.timelines.annotations.read import read_annotations
 
 EVENTS = [(0.5, 1.5, "groom", "0.91"), (2, 2.001, "peck", "1.00"), (3, 3.5, "groom", "")]
 

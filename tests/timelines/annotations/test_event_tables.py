@@ -15,7 +15,8 @@ from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 from cocon.own.commands.run_folder import describe_folder
 from cocon.own.commands.run_guide import Choices
-from cocon.timelines.annotations import NONE, read_annotations
+from cocon.timelines.annotations import NONE
+from cocon.timelines.annotations.read import read_annotations
 from cocon.timelines.recordings.listing import list_untrimmed
 
 REAR = [("a.mp4", 1, 2, "rear")]

@@ -7,7 +7,9 @@ from math import inf
 import pytest
 
 from cocon.errors import DatasetError
-from cocon.timelines.annotations import NONE, annotation_files, documents, write_label_studio
+from cocon.timelines.annotations import NONE, documents
+from cocon.timelines.annotations.label_studio_writer import write_label_studio
+from cocon.timelines.annotations.read import annotation_files
 from tests.video_files import moving, write
 
 

@@ -5,7 +5,8 @@ from math import inf
 import pytest
 
 from cocon.errors import DatasetError
-from cocon.timelines.annotations import NONE, write_elan
+from cocon.timelines.annotations import NONE
+from cocon.timelines.annotations.elan import write_elan
 
 
 def frames(header, row, numbers=range(100)):
