@@ -25,7 +25,7 @@ _FORMATS_OF_LABELS = (".csv", ".eaf", ".vtt")
 
 def is_unchanged(path: Path) -> bool:
     """Return whether a file is exactly as we wrote it."""
-    record = _record(path)
+    record = noted_beside(path)
     return bool(record) and sha256_of(path) in record
 
 
@@ -38,12 +38,12 @@ def is_unchanged_wherever_written(path: Path) -> bool:
     digest = sha256_of(path)
     records = {folder / RECORD for folder in (*path.absolute().parents, Path.cwd())}
     records.update(Path.cwd().glob(f"*/{RECORD}"))
-    return os.path.exists(_note_in_cache(digest)) or any(digest in _record(record) for record in records)
+    return os.path.exists(_note_in_cache(digest)) or any(digest in noted_beside(record) for record in records)
 
 
 def refuse_corrected(path: Path) -> None:
     """Raise OutputError if we wrote a file of this name, and it has been changed."""
-    if _is_somebodys(path) and fingerprint(path.name) in _record(path):
+    if _is_somebodys(path) and fingerprint(path.name) in noted_beside(path):
         raise OutputError(
             f"{path} has been changed since it was written, and is not overwritten",
             "give the output another name, or move this file away",
@@ -114,7 +114,7 @@ def _is_somebodys(path: Path) -> bool:
     return path.is_file() and path.stat().st_size > 0 and not is_unchanged(path)
 
 
-def _record(path: Path) -> list[str]:
+def noted_beside(path: Path) -> list[str]:
     """Return all hashes and fingerprints that are noted in the folder of a file."""
     with contextlib.suppress(OSError):
         return path.with_name(RECORD).read_text(encoding="ascii", errors="replace").split()

@@ -171,6 +171,10 @@ class Table:
 
         self.reshape(kept(self.columns), kept)
 
+    def drop_rows(self, column: str, cells: Collection[str]) -> None:
+        """Remove the rows that have one of some cells in a column."""
+        self._rows = iter([row for row in self._rows if self._by_column(row[1])[column] not in cells])
+
     def peek_cells(self) -> list[list[str]]:
         """Return the cells of each row, however many it has. :meth:`rows` can still read them."""
         rows = list(self._rows)

@@ -54,7 +54,7 @@ def test_files_folders_and_tables_get_a_row_each(capfd: pytest.CaptureFixture[st
         == 3
     )
     rows = read_csv(Path("x.csv"))
-    assert list(rows[0]) == ["video", "label", "score", "reason"]
+    assert list(rows[0]) == ["video", "label", "score", "reason", "cocon_prediction"]
     assert [(row["video"], row["label"], row["reason"][:15]) for row in rows] == [
         ("new/a.mp4", CLASSES[0], ""),
         ("new/b.MOV", "'=green", ""),
@@ -176,15 +176,19 @@ def test_a_timeline_in_all_formats_and_again_from_its_scores(capfd: pytest.Captu
     outputs = [word for suffix in ("csv", "vtt", "html", "npz") for word in ("--output", f"out/x.{suffix}")]
     assert cocon("predict", "match.mp4", "--model", "model", "--timeline", "--threshold", 0, *outputs) == 0
     first, second = read_csv(Path("out/x.csv"))
-    assert list(first) == ["video", "start", "end", "label", "score", "reason"]
+    assert list(first) == ["video", "start", "end", "label", "score", "reason", "cocon_prediction"]
     assert (first["start"], first["label"], second["label"], second["end"]) == (
-        "0.000",
+        "0.0000",
         "blue ü",
         "'=green",
-        "6.000",
+        "6.0000",
     )
     assert float(first["end"]) == pytest.approx(3, abs=0.21)
-    assert Path("out/x.vtt").read_text().endswith(f"00:00:0{second['start']} --> 00:00:06.000\n=green\n")
+    assert (
+        Path("out/x.vtt")
+        .read_text()
+        .endswith(f"00:00:0{float(second['start']):.3f} --> 00:00:06.000\n=green\n")
+    )
     assert 'src="./../match.mp4"' in Path("out/x.html").read_text()
     out, err = capfd.readouterr()
     assert re.findall(r"  (count|\d)  ", out) == ["count", "0", "1", "1"]
@@ -253,7 +257,7 @@ def test_a_finished_model_is_scored_on_new_videos(capfd: pytest.CaptureFixture[s
         "the model was given none of these labels"
     )
     header, *rows = (line.split(",") for line in Path("x.csv").read_text("utf-8-sig").splitlines())
-    assert header == ["video", "label", "score", "reason", "true_label"]
+    assert header == ["video", "label", "score", "reason", "true_label", "cocon_prediction"]
     assert [(row[1], row[4]) for row in rows] == [
         *[("'=green", "'=green")] * 2,
         ("blue ü", "'=green"),
@@ -276,7 +280,7 @@ def test_copies_of_training_videos_are_counted_and_left_out(
     assert re.findall(r"accuracy (\S+) % of (\d)", out) == [("50.0", "2")]
     assert "left out: 2 videos that the model was trained on" in out
     _, *written = (line.split(",") for line in Path("x.csv").read_text("utf-8-sig").splitlines())
-    assert {row[0] for row in written if row[-1]} == {"new/a.mp4", "new/b.MOV"}
+    assert {row[0] for row in written if row[-2]} == {"new/a.mp4", "new/b.MOV"}
     assert not re.search(r"\d_\d|videos|\.mp4", Path("model/learned.json").read_text())
 
 

@@ -1,3 +1,4 @@
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import pairwise
@@ -165,7 +166,7 @@ def checked(predictions: Path) -> Path:
     """Edit a file as somebody would who has checked it, since unchanged predictions are no annotations."""
     if predictions.suffix == ".json":
         submit(predictions)
-    predictions.write_text(predictions.read_text() + "\n")
+    predictions.write_text(re.sub("NOTE cocon_prediction.*", "", predictions.read_text()) + "\n")
     return predictions
 
 

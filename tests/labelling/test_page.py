@@ -10,6 +10,7 @@ import pytest
 
 from cocon.datasets.manifest import Video
 from cocon.labelling.page import write_page
+from cocon.labelling.saved_labels import read_with_saved_labels
 from cocon.labelling.suggestions import suggest
 from cocon.own.answers.clips import ClipAnswers
 from cocon.own.tables.label_table import LabelTable
@@ -185,6 +186,27 @@ def test_answers_keep_their_times_from_round_to_round(tab: "Page", results: Resu
     third = save(tab, tmp_path / "next.csv")
     assert labels_in(third) == {ids[1]: "run"}
     assert times(third) == times(second)
+
+
+@pytest.mark.browser
+def test_a_label_that_is_typed_again_wins_over_an_edit_by_hand(
+    tab: "Page", results: Results, tmp_path: Path
+) -> None:
+    def last_label() -> str:
+        return next(
+            video.label for video in read_with_saved_labels(results.folder, None)[0] if video.id == clip
+        )
+
+    clip, *_ = next_page(tab, results)
+    enter(tab, "golf")
+    edit(save(tab, tmp_path / "labels.csv"), clip, "pour")
+    assert last_label() == "pour"
+    save(tab, tmp_path / "labels.csv")
+    assert last_label() == "pour", "to save again is no answer"
+    tab.locator("#clips button").first.click()
+    enter(tab, "golf")
+    save(tab, tmp_path / "labels.csv")
+    assert last_label() == "golf"
 
 
 @pytest.mark.browser

@@ -3,6 +3,7 @@
 import logging
 import os
 import shutil
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,16 @@ from cocon.own.answers.clips import ClipAnswers
 from cocon.own.tables.table_owner import SUGGESTED, project_cell, read_settings
 from cocon.own.tables.table_survey import notes_on_table
 from tests.labelling.conftest import TRUTH, Results, listed
+from tests.spreadsheets import (
+    LIBREOFFICE,
+    SAVED_AGAIN,
+    Row,
+    as_saved_by_0_21,
+    changed,
+    rearranged,
+    save_again,
+    with_local_dates,
+)
 
 #: The last run was at 1,000 s after 1970.
 BEFORE, AFTER = "1970-01-01T00:10:00.000Z", "1970-01-01T01:00:00.000Z"
@@ -197,3 +208,56 @@ def test_a_test_clip_whose_label_is_emptied_can_be_labelled_again() -> None:
     save("labels.csv", 2000, two=("", "a", 20))
     Path("labels.csv").write_text(Path("labels.csv").read_text().replace("2_0.mp4,,train", "2_0.mp4,,test"))
     assert {video.splits["1"] for video in listed(Path("labels.csv").absolute())} == {"train"}
+
+
+@pytest.mark.parametrize("saved", SAVED_AGAIN)
+def test_a_table_that_libreoffice_has_saved_has_the_same_answers(results: Results, saved: str) -> None:
+    shutil.copy(LIBREOFFICE / "labels.csv", "original.csv")
+    original = read_with_saved_labels(results.folder, None)
+    Path("original.csv").unlink()
+    (results.folder / "answers.json").unlink()
+    shutil.copy(LIBREOFFICE / saved.format("labels"), f"again{Path(saved).suffix}")
+    assert read_with_saved_labels(results.folder, None) == original
+    assert labels(results) == OF_THE_RUN | {"0_26": "walk", "0_29": "walk", "1_1": "Rückwärts"}
+
+
+def save_page(name: str, minute: int, **answers: tuple[str, str, int]) -> None:
+    """Write a table as :func:`save` does, which a page has saved in some minute."""
+    save(name, 60 * minute, **answers)
+    times = f"{BEFORE}/1970-01-01T00:{minute}:00.000Z"
+    save_again(name, name, lambda row: row | {"cocon_save": f"{times}/{row['accepted_at']}"})
+    os.utime(name, (60 * minute, 60 * minute))
+
+
+@pytest.mark.parametrize("name", ["labels.csv", "labels.xlsx"])
+@pytest.mark.parametrize("form", [rearranged, as_saved_by_0_21])
+def test_rewritten_dates_lose_no_correction_and_revive_no_former_answer(
+    results: Results, name: str, form: Callable[[Row], Row]
+) -> None:
+    save_page("labels.csv", 21, two=("a", "a", 20), three=("a", "a", 20))
+    labels_of_run(results, "labels.csv")
+    save_page("labels.csv", 31, two=("a", "a", 20), three=("later", "later", 30))
+    labels_of_run(results, "labels.csv")
+    save_page("labels.csv", 41, two=("corrected", "corrected", 40), three=("a", "a", 20))
+    save_again("labels.csv", name, form, with_local_dates, changed("0_0.mp4", label="hand"))
+    expected = OF_THE_RUN | {"0_0": "hand", "2_0": "corrected", "3_0": "later"}
+    assert labels_of_run(results, name) == labels_of_run(results, name) == expected
+
+
+def test_a_run_with_the_joined_table_says_that_it_gets_answers(
+    results: Results, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level(logging.INFO)
+    save_page("labels.csv", 21, two=("a", "a", 20))
+    save_page("other.csv", 31, three=("b", "b", 30))
+    labels_of_run(results, "labels.csv")
+    save_page("other.csv", 41, three=("c", "c", 40))
+    assert labels_of_run(results, "videos.answers.csv")["3_0"] == "c"
+    assert "videos.answers.csv gets the answers about 1 clip (3_0.mp4)" in caplog.text
+
+
+def test_a_run_needs_no_manifest_to_join_tables(results: Results) -> None:
+    (results.folder / "manifest.csv").unlink()
+    save_page("labels.csv", 21, two=("a", "a", 20))
+    save_page("other.csv", 31, three=("b", "b", 30))
+    assert labels_of_run(results, "labels.csv") == OF_THE_RUN | {"2_0": "a", "3_0": "b"}

@@ -18,6 +18,7 @@ from cocon.datasets.manifest import Video
 from cocon.files.checked import read_npz
 from cocon.inference.archive.kept import KeptResults
 from tests.releases.archives import unpacked
+from tests.releases.test_answers import assert_the_same_table
 
 CLIPS = "--model results/clips/model --output"
 LABELS = f"predict clips/squat/1.mp4 kept/regions.csv kept/large.mp4 {CLIPS} kept/labels.csv"
@@ -57,10 +58,9 @@ def pending(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 @pytest.mark.parametrize("command", [LABELS, FRAMES, VECTORS, PAIRED, RECORDING, TRACKS])
 def test_they_give_the_same_table_without_computing(command: str) -> None:
     output = Path(command.split()[-1])
-    table = output.read_bytes()
-    output.unlink()
+    former = output.rename("former.csv")
     assert main(command.split()) == 0
-    assert output.read_bytes() == table
+    assert_the_same_table(output, former, seconds=0)
 
 
 def test_a_range_of_a_large_file_is_computed_again(pending: list[str]) -> None:

@@ -67,7 +67,7 @@ def test_a_command_gives_what_it_gives_on_linux(project: Path, output: str) -> N
                 assert float(row[column]) == pytest.approx(float(cell), abs=TOLERANCES[column])
             elif column == "video":
                 assert Path(row[column]).parts[-2:] == Path(cell).parts[-2:]
-            else:
+            elif column != "cocon_prediction":  # the hash of times that may differ
                 assert row[column] == cell
 
 

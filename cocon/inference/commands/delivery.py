@@ -19,6 +19,7 @@ from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import KEPT, Results, as_text, columns_of_rows, format_cells, rows_of
 from cocon.inference.outputs.summary import Row, Summary
 from cocon.inference.outputs.totals import Totals
+from cocon.own.tables.predictions import SEAL, sealed
 from cocon.text.terminal import say
 
 log = logging.getLogger(__name__)
@@ -91,13 +92,13 @@ class Delivery:
     def _write_tables(self, results: Iterable[Result]) -> None:
         true_columns = [_TRUE_LABEL] if self._layout.true else []
         with contextlib.ExitStack() as files:
-            writers = [_opened(files, path, [*self._columns, *true_columns]) for path in self._tables]
+            writers = [_opened(files, path, [*self._columns, *true_columns, SEAL]) for path in self._tables]
             summary_file = self._args.summary
             write_summary = _opened(files, summary_file, self._summary.columns) if summary_file else None
             for result in results:
                 rows = rows_of(result, self._columns, self._args.top_k or 1)
-                for row in rows if writers else ():
-                    cells = format_cells(row | {_TRUE_LABEL: self._layout.true.get(result.video)})
+                true_label = {_TRUE_LABEL: self._layout.true.get(result.video)}
+                for cells in sealed([format_cells(row | true_label) for row in rows]):
                     for write in writers:
                         write(cells)
                 if write_summary:

@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Callable, Iterable, Sequence
+from itertools import groupby
 from pathlib import Path
 from typing import Any, Self, overload
 
@@ -14,6 +15,7 @@ from cocon.inference.outputs.result import Result, are_per_person
 from cocon.inference.outputs.scores_file import read_scores, write_scores
 from cocon.inference.outputs.summary import Row, summary_of
 from cocon.inference.outputs.timeline_files import write_elan, write_label_studio, write_page, write_subtitles
+from cocon.own.tables.predictions import sealed
 from cocon.text.terminal import aligned, printable
 from cocon.timelines.prediction.scores import NONE, check_decoding
 from cocon.video import Footage, Region
@@ -142,7 +144,10 @@ class Results(Sequence[Result]):
         suffix = path.suffix.lower()
         usable = [result for result in self if result.usable]
         if suffix == ".csv":
-            write_table(path, self.rows(top_k))
+            by_result = groupby(
+                map(format_cells, self.rows(top_k)), key=lambda row: (row["video"], row.get("person"))
+            )
+            write_table(path, [row for _, rows in by_result for row in sealed(list(rows))])
         elif suffix == KEPT:
             write_scores(path, self, self.timeline)
         elif not usable:

@@ -75,10 +75,9 @@ function putLabel(place, name) {
 }
 
 function label(name) {
-  if (name !== currentLabel()) {
-    state.undo = [...state.undo, { place: state.current, name: currentLabel() }].slice(-UNDO_STEPS);
-    putLabel(state.current, name);
-  }
+  if (name !== currentLabel()) state.undo = [...state.undo, { place: state.current, name: currentLabel() }].slice(-UNDO_STEPS);
+  // The same label gets a new time too, since a table may have changed it meanwhile.
+  if (name || currentLabel()) putLabel(state.current, name);
   go(state.current + Boolean(name));
 }
 

@@ -103,8 +103,8 @@ function undo() {
 }
 
 function accept() {
-  const { accepted, marks } = answer();
-  if (!accepted) setAnswer({ accepted: true, version: versionOf(excerpt(), marks) });
+  // The same marks get a new time too, since a table may have changed them meanwhile.
+  setAnswer({ accepted: true, version: versionOf(excerpt(), answer().marks) });
   go(state.current + 1);
 }
 

@@ -15,10 +15,17 @@ from cocon.datasets.registry import list_videos
 from cocon.errors import CoConError
 from cocon.own.answers.order import Answer, Mark
 from cocon.own.answers.project import ProjectAnswers
-from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, PROJECT, rows_of, seconds_of, time_cell
+from cocon.own.tables.columns import (
+    ACCEPTED_AT,
+    ACCEPTED_LABEL,
+    PROJECT,
+    answered_at,
+    saved_rows,
+    seconds_of,
+    time_cell,
+)
 from cocon.own.tables.label_table import LabelTable, Row, name_of
 from cocon.own.tables.table_owner import project_cell
-from cocon.text.tables import open_table
 from cocon.text.words import counted, listed
 
 _TIMES = ("start", "end", "start_frame", "end_frame")
@@ -59,26 +66,19 @@ class ClipAnswers(ProjectAnswers):
 
     def saved_rows(self, path: Path) -> list[Row]:
         """Take a table that has a column of ours, or exactly those of the project's clips."""
-        with suppress(CoConError, OSError), path.open(encoding="utf-8-sig", errors="replace") as file:
-            header = file.readline(1000)  # spares reading the other files, such as those of sensors
-            if not ("video" in header and "label" in header):
-                return []
-            with open_table(path, {"video": [], "label": []}) as table:
-                names = set(table.columns)
-                is_ours = names & {PROJECT, ACCEPTED_AT} or names == self._columns_of_clips
-                rows = rows_of(table, literal=False) if is_ours and names >= {"video", "label"} else []
-                return [row for _, row in rows]
-        return []
+        return saved_rows(path, ["video", "label"], self._columns_of_clips)
 
     @cached_property
     def _columns_of_clips(self) -> set[str]:
-        return set(LabelTable.of(list(self.of_last_run.values()), []).columns)
+        with suppress(CoConError):  # no run may have got as far as the manifest
+            return set(LabelTable.of(list(self.of_last_run.values()), []).columns)
+        return {PROJECT}
 
     def answers_in(self, rows: Sequence[Row], column: str) -> list[Answer]:
         """Return an answer for each row that gives a label or withdraws one."""
         answers = []
         for row in rows:
-            time = seconds_of(row.get(ACCEPTED_AT, ""))
+            time = seconds_of(answered_at(row))
             if (row[column] or time or row.get(ACCEPTED_LABEL)) and self.has(item := _item_of(row)):
                 role = role_of(row.get("split") or row.get("split_1", "")) or ""
                 answers.append(Answer(item, time, (Mark(0, 1, row[column], role),)))
@@ -86,10 +86,7 @@ class ClipAnswers(ProjectAnswers):
 
     def former(self) -> list[Answer]:
         """Return the labels of the last run, if a page has been saved over its table since."""
-        rows = [row for path in self.files_of_table() for row in self.saved_rows(path)[:1]]
-        is_overwritten = (
-            any(ACCEPTED_AT in row for row in rows) and 0 < self.last_run() < self.table_changed()
-        )
+        is_overwritten = self.saved_by_page and 0 < self.last_run() < self.table_changed()
         return _labels_of(self.of_last_run) if is_overwritten else []
 
     def has(self, item: str) -> bool:
@@ -137,8 +134,8 @@ def _by_item(videos: Sequence[Video]) -> dict[str, Video]:
 
 
 def _item_of(row: Mapping[str, str]) -> str:
-    """Return the cells that tell which clip a row is about. A spreadsheet drops the zeros of ``1.500``."""
-    times = (row.get(column, "") for column in _TIMES)
+    """Return the cells that tell which clip a row is about. A spreadsheet saves ``1.500`` as 1.5 or 1,5."""
+    times = (row.get(column, "").replace(",", ".") for column in _TIMES)
     cells = [cell.rstrip("0").rstrip(".") if "." in cell else cell for cell in times]
     return "\n".join([row["video"], *cells]).rstrip("\n")
 

@@ -116,6 +116,16 @@ class KeptAnswers:
         now = math.floor(1000 * time.time()) / 1000  # as precise as the time of a page
         self.seen += [_Seen(answer, now, edit_of) for answer in answers if answer[:3] not in known]
 
+    def with_known_times(self, guessed: Sequence[Answer]) -> list[Answer]:
+        """Return answers whose times are only the latest possible, with the kept ones that they repeat."""
+        copied = [
+            answer
+            for answer in self.answers
+            if (parts := within(guessed, ranges_of([answer]))) and not differences([answer], parts)
+        ]
+        covered = last_of([*guessed, *(answer._replace(time=math.inf) for answer in copied)])
+        return [*copied, *(answer for answer in covered if answer.time < math.inf)]
+
     def take_given(self, table: AnswerTable) -> None:
         """Keep the answers of a table that is or was given to a run. A deleted row withdraws its answer."""
         former = self.given.get(table.name)
@@ -125,7 +135,9 @@ class KeptAnswers:
         if former:
             # An option, a moved clip or a restored file changes the labels, and gives the file no later time.
             changed = table.modified if table.modified > former.modified else time.time()
-            edits = list(_edits(replace(table, modified=changed), former.present, has_deletions=True))
+            # A table that has lost the page's columns may be of an earlier page, which never had some rows.
+            is_same = former.save == table.save
+            edits = list(_edits(replace(table, modified=changed), former.present, has_deletions=is_same))
         elif table.save == BY_HAND:
             edits = []
         else:

@@ -8,6 +8,7 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
@@ -21,21 +22,22 @@ from cocon.own.tables.columns import (
     ACCEPTED_LABEL,
     PROJECT,
     SAVE,
-    rows_of,
+    answered_at,
+    has_lost_time,
+    saved_rows,
     seconds_of,
     time_cell,
+    with_safe_times,
 )
 from cocon.own.tables.label_table import Row
 from cocon.own.tables.table_owner import is_of_project, project_cell
 from cocon.text.messages import report
-from cocon.text.tables import open_table
 from cocon.text.terminal import printable
-from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
 
-#: A table that we or a page have written has one of these columns.
-_OF_OURS = {ACCEPTED_AT, PROJECT}
+#: A spreadsheet may have saved a page's table with any of these suffixes.
+_SUFFIXES = (".csv", ".tsv", ".xlsx", ".xlsm")
 
 
 class ProjectAnswers(ABC):
@@ -84,9 +86,17 @@ class ProjectAnswers(ABC):
     def in_words(self, answers: Sequence[Answer]) -> str:
         """Return what some answers are about."""
 
+    def check(self, answers: Sequence[Answer]) -> None:  # noqa: B027
+        """Raise DatasetError for new answers that no run could take, since they would be kept for good."""
+
     def files_of_table(self) -> list[Path]:
         """Return the files of the project's table, which for recordings may be a folder."""
         return [self.table] if self.table and self.table.is_file() else []
+
+    @cached_property
+    def saved_by_page(self) -> dict[Path, list[Row]]:
+        """The rows of those files of the project's table that a page has saved."""
+        return {path: rows for path in self.files_of_table() if _are_dated(rows := self.saved_rows(path))}
 
     def for_page(self, output: Path | None) -> list[Answer]:
         """Return the last answers, and keep all. Tables may have been saved beside the page ``output``."""
@@ -104,9 +114,9 @@ class ProjectAnswers(ABC):
         Raises:
             DatasetError: such a table lacks answers that were saved after it.
         """
-        others = [(path, rows) for path, rows in self._tables_around([]) if rows[0].keys() & _OF_OURS]
-        own_rows = [rows for rows in map(self.saved_rows, self.files_of_table()) if _are_dated(rows)]
-        if not (others or own_rows or (self.results / ANSWERS).exists()):
+        around = self._tables_around([])
+        others = [(path, rows) for path, rows in around if PROJECT in rows[0] or _are_dated(rows)]
+        if not (others or self.saved_by_page or (self.results / ANSWERS).exists()):
             return None
         try:
             present, is_of_table = self.present()
@@ -117,17 +127,19 @@ class ProjectAnswers(ABC):
         kept, last = self._gather(others)
         lacking = within(last, differences(present, last))
         joined = None
-        if lacking and own_rows and self.table and self.table.is_file():
+        about = f"the answers about {printable(self.in_words(lacking))}"
+        discard = f"To discard them, delete {self.results / ANSWERS} and move the other tables away"
+        if lacking and self.table in self.saved_by_page:
             joined = self._write_joined(last, dry_run=dry_run)
-            sentence = (
-                f"{self.table} lacks {self._named(lacking)}, so the run takes {self.joined}, which has all"
-            )
-            report(log, f"{printable(sentence)}. {self._how_to_discard()}")
+            sentence = f"{self.table} lacks {about}, so the run takes {self.joined}, which has all"
+            if _name_of(self.table) == _name_of(self.joined):
+                sentence = f"{self.joined} gets {about}"
+            report(log, f"{printable(sentence)}. {discard}")
         elif lacking:
             self._refuse_later(lacking, [path for path, _ in others])
             log.warning(
                 "this run does not use %s; `cocon suggest %s --output all.csv` writes a table with all. %s",
-                *(printable(self._named(lacking)), shlex.quote(str(self.results)), self._how_to_discard()),
+                *(about, shlex.quote(str(self.results)), discard),
             )
         if not dry_run:
             kept.write(self.results / ANSWERS)
@@ -136,8 +148,9 @@ class ProjectAnswers(ABC):
     def _tables_around(self, folders: Iterable[Path]) -> list[tuple[Path, list[Row]]]:
         """Return the other saved tables of the project with their rows, the oldest first."""
         beside = [self.table.parent] if self.table else []
-        paths = [path for folder in (Path(), *folders, *beside) for path in folder.glob("[!.]*.csv")]
-        distinct = {path.resolve(): path for path in reversed(paths) if path.is_file()}
+        paths = [path for folder in (Path(), *folders, *beside) for path in folder.glob("[!.]*")]
+        paths = [path for path in paths if path.suffix.lower() in _SUFFIXES and path.is_file()]
+        distinct = {path.resolve(): path for path in reversed(paths)}
         for path in self.files_of_table():
             distinct.pop(path.resolve(), None)
         tables = []
@@ -150,13 +163,13 @@ class ProjectAnswers(ABC):
     def _gather(self, others: Sequence[tuple[Path, list[Row]]]) -> tuple[KeptAnswers, list[Answer]]:
         """Return the kept answers with those of all tables, and the last ones."""
         present, is_of_table = self.present()
-        given = self._own_table(present) if is_of_table else None
-        kept = self._kept(has_former=not (given and given.made))
+        kept = self._kept()
+        given = self._own_table(present, kept) if is_of_table else None
         known = len(kept.seen)
         # These count only while their tables are there.
         passing: list[Answer] = []
         for path, rows in others:
-            table = self._read(path, rows)
+            table = self._read(path, rows, kept)
             if table.name in kept.given or table.name == _name_of(self.joined):
                 kept.take_given(table)
             elif table.modified <= kept.begun and not table.made:  # a run has done without it
@@ -175,7 +188,9 @@ class ProjectAnswers(ABC):
         else:
             passing += kept.new_edits(AnswerTable(str(self.results), self.last_run(), present), passing)
         last = [answer for answer in last_of([*kept.answers, *passing]) if self.has(answer.item)]
-        self._tell_conflicts([answer for answer in kept.answers[known:] if answer.time], last)
+        news = [answer for answer in kept.answers[known:] if answer.time and self.has(answer.item)]
+        self.check(news)
+        self._tell_conflicts(news, last)
         return kept, last
 
     def _tell_conflicts(self, news: Sequence[Answer], last: Sequence[Answer]) -> None:
@@ -189,50 +204,52 @@ class ProjectAnswers(ABC):
                     "%s", printable(f"{table} and {other} differ about {about}; {other} has the later answer")
                 )
 
-    def _kept(self, *, has_former: bool) -> KeptAnswers:
+    def _kept(self) -> KeptAnswers:
         if (self.results / ANSWERS).exists():
             return KeptAnswers.read(self.results / ANSWERS)
         kept = KeptAnswers(self.last_run())
-        if has_former:
+        if not (self.table in self.saved_by_page and self._made(self.saved_by_page[self.table])):
             kept.add(answer._replace(table=str(self.results)) for answer in self.former())
         return kept
 
-    def _own_table(self, present: Sequence[Answer]) -> AnswerTable:
+    def _own_table(self, present: Sequence[Answer], kept: KeptAnswers) -> AnswerTable:
         assert self.table is not None
-        if self.table.is_file() and _are_dated(rows := self.saved_rows(self.table)):
-            return replace(self._read(self.table, rows), present=present)
+        if rows := self.saved_by_page.get(self.table):
+            return replace(self._read(self.table, rows, kept), present=present)
         return AnswerTable(_name_of(self.table), self.table_changed(), present)
 
     def _of_folder(self, folder: AnswerTable, kept: KeptAnswers) -> Iterator[Answer]:
         """Keep the answers in a folder of tables, and yield its labels as the run has joined them."""
         answers: list[Answer] = []
-        for path in self.files_of_table():
-            if _are_dated(rows := self.saved_rows(path)):
-                table = self._read(path, rows)
-                kept.add(table.saved)
-                kept.add(kept.new_edits(table), table.save)
-                answers += [*table.saved, *kept.edits_of(table)]
+        for path, rows in self.saved_by_page.items():
+            table = self._read(path, rows, kept)
+            kept.add(table.saved)
+            kept.add(kept.new_edits(table), table.save)
+            answers += [*table.saved, *kept.edits_of(table)]
         # Where two observers have answered, the run's choice counts, with the later time.
         for answer in last_of(answers):
             yield from _dated(within(folder.present, ranges_of([answer])), answer.time, folder.name)
         rest = differences(within(folder.present, ranges_of(answers)), folder.present)
         yield from _dated(within(folder.present, rest), folder.modified, folder.name)
 
-    def _read(self, path: Path, rows: Sequence[Row]) -> AnswerTable:
+    def _read(self, path: Path, rows: Sequence[Row], kept: KeptAnswers) -> AnswerTable:
         name = _name_of(path)
         present = [answer._replace(table=name) for answer in self.answers_in(rows, "label")]
         table = AnswerTable(name, path.stat().st_mtime, present)
         if not _are_dated(rows):
             return table
         shows_edits = ACCEPTED_LABEL in rows[0]
-        saved = self.answers_in(rows, ACCEPTED_LABEL if shows_edits else "label")
+        column = ACCEPTED_LABEL if shows_edits else "label"
+        saved = self.answers_in([row for row in rows if not has_lost_time(row)], column)
+        saved += kept.with_known_times(self.answers_in(list(filter(has_lost_time, rows)), column))
         saved = [answer._replace(table=name) for answer in saved]
-        # Tables that were pasted together have several.
-        saves = {row.get(SAVE, "") for row in rows} - {""}
-        save = max(saves or {row[ACCEPTED_AT] for row in rows})
-        is_from_here = any(row.get(PROJECT) == project_cell(self.results) for row in rows[:1])
-        made = min(seconds_of(cell.partition("/")[0]) for cell in saves) if saves and is_from_here else 0.0
-        return replace(table, saved=saved, save=save, made=made, shows_edits=shows_edits)
+        save = max(_saves_in(rows) or map(answered_at, rows))
+        return replace(table, saved=saved, save=save, made=self._made(rows), shows_edits=shows_edits)
+
+    def _made(self, rows: Sequence[Row]) -> float:
+        """Return when the first page that has saved some rows was made; 0 unless that was done here."""
+        times = (seconds_of(save.partition("/")[0]) for save in _saves_in(rows))
+        return min(times, default=0.0) if rows[0].get(PROJECT) == project_cell(self.results) else 0.0
 
     def last_run(self) -> float:
         """Return when a run has last listed the project, in seconds since 1970; 0 if none has."""
@@ -258,39 +275,28 @@ class ProjectAnswers(ABC):
         """Write a table of the last answers as a page would save it, and return its path."""
         columns, rows = self.rows_with(last)
         columns += [ACCEPTED_AT, ACCEPTED_LABEL]
-        rows = [row | {ACCEPTED_LABEL: row["label"]} for row in rows]
-        if _has_rows(self.joined, columns, rows):  # so that nothing is computed again
+        rows = [with_safe_times(row) | {ACCEPTED_LABEL: row["label"]} for row in rows]
+
+        def cells(some: Iterable[Row]) -> list[list[str]]:
+            return [[row.get(column, "") for column in columns] for row in some]
+
+        if cells(saved_rows(self.joined, columns)) == cells(rows):  # so that nothing is computed again
             return self.joined
         now = time_cell(time.time())
+        rows = [row | {SAVE: f"{now}/{now}/{row[ACCEPTED_AT]}"} for row in rows]
         path = ".snakemake" / self.joined if dry_run else self.joined
         with replacing(path):
-            write_csv(path, (row | {SAVE: f"{now}/{now}"} for row in rows), [*columns, SAVE])
+            write_csv(path, rows, [*columns, SAVE])
         return path
 
-    def _named(self, answers: Sequence[Answer]) -> str:
-        """Return what some answers are about, and where they are from."""
-        given = _name_of(self.table) if self.table else ""
-        tables = {answer.table for answer in answers}
-        places = {name if name != given and os.path.isfile(name) else "an earlier table" for name in tables}
-        return f"the answers about {self.in_words(answers)} in {listed(sorted(places), quoted=False)}"
 
-    def _how_to_discard(self) -> str:
-        return f"To discard them, delete {self.results / ANSWERS} and move the other tables away"
-
-
-def _has_rows(path: Path, columns: Sequence[str], rows: Sequence[Row]) -> bool:
-    """Return whether a file is a table with these rows, in these columns."""
-
-    def cells(some: Iterable[Row]) -> list[list[str]]:
-        return [[row.get(column, "") for column in columns] for row in some]
-
-    with contextlib.suppress(DatasetError, OSError), open_table(path, {"video": [], "label": []}) as table:
-        return cells(row for _, row in rows_of(table, literal=True)) == cells(rows)
-    return False
+def _saves_in(rows: Sequence[Row]) -> set[str]:
+    """Return the times of the page and of the save. Tables that were pasted together have several."""
+    return {"/".join(row[SAVE].split("/")[:2]) for row in rows if row.get(SAVE)}
 
 
 def _are_dated(rows: Sequence[Row]) -> bool:
-    return bool(rows) and ACCEPTED_AT in rows[0]
+    return bool(rows and rows[0].keys() & {ACCEPTED_AT, SAVE})
 
 
 def _dated(answers: Iterable[Answer], said: float, table: str) -> list[Answer]:

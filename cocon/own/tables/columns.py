@@ -3,7 +3,9 @@
 import re
 import shlex
 from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from datetime import UTC, datetime
+from itertools import chain
 from pathlib import Path
 
 from cocon.config.schema import Columns
@@ -11,7 +13,7 @@ from cocon.errors import DatasetError
 from cocon.files import from_spreadsheet_cell
 from cocon.files.addresses import SCHEME, without_secrets
 from cocon.text.headers import Names
-from cocon.text.tables import Table, cell_text
+from cocon.text.tables import Table, cell_text, open_table
 from cocon.text.words import look_alike
 
 #: The known columns, each with the other names that people give it.
@@ -40,7 +42,8 @@ ACCEPTED_LABEL = "accepted_label"
 CARRIED = "carried_over"
 #: The column by which a table of ``cocon suggest`` or of its pages names its project.
 PROJECT = "cocon_project"
-#: The column that tells one save from another: when its page was made, a slash, and when it was saved.
+#: When the page was made, when it was saved, and when the row was answered, with slashes between them.
+#: Spreadsheets rewrite a date, such as that of :data:`ACCEPTED_AT`, but leave this text alone.
 SAVE = "cocon_save"
 #: All columns that a page adds to a table.
 OF_THE_PAGE = (PROJECT, ACCEPTED_AT, ACCEPTED_LABEL, SAVE, CARRIED)
@@ -176,17 +179,55 @@ def check_found(source: Path, columns: Columns, found: Collection[str]) -> None:
             )
 
 
+def saved_rows(path: Path, needed: Collection[str], *plain: Collection[str]) -> list[dict[str, str]]:
+    """Return the rows of a table that a page or ``cocon suggest`` has written, and none for other files.
+
+    It has the ``needed`` columns in any order. Without one of the page, the rest is a set of ``plain``.
+    """
+    names = dict.fromkeys(chain(needed, *plain, OF_THE_PAGE), ())
+    with suppress(DatasetError, OSError), open_table(path, names) as table:
+        for name, column in named(table.columns, names).items():
+            table.rename(column, name)
+        titles = set(table.columns)
+        is_ours = titles & {PROJECT, ACCEPTED_AT, SAVE} or titles in [{*needed, *rest} for rest in plain]
+        if is_ours and titles.issuperset(needed):
+            table.read_only(names)
+            return [row for _, row in rows_of(table, literal=False) if row["video"] != "video"]
+    return []
+
+
 def is_edited(row: Mapping[str, str]) -> bool:
     """Return whether a row that a page has saved has been given another label, or none, by hand."""
     return ACCEPTED_LABEL in row and row[ACCEPTED_LABEL] != row.get("label", row[ACCEPTED_LABEL])
 
 
+def has_lost_time(row: Mapping[str, str]) -> bool:
+    """Return whether a spreadsheet has rewritten a row's time, of which its :data:`SAVE` has no copy."""
+    cell = row.get(ACCEPTED_AT, "")
+    return bool(cell) and row.get(SAVE, "").count("/") < 2 and not seconds_of(cell)
+
+
+def answered_at(row: Mapping[str, str]) -> str:
+    """Return when a row was answered on a page, as :func:`time_cell` does; if that is lost, at the latest."""
+    made, saved, *answered = row.get(SAVE, "").split("/") if "/" in row.get(SAVE, "") else ("", "")
+    if has_lost_time(row):
+        return made if row.get(CARRIED) else saved
+    return answered[0] if answered else row.get(ACCEPTED_AT, "")
+
+
 def seconds_of(cell: str) -> float:
     """Return the time in a cell that a page has written, in seconds since 1970; 0 if it has none."""
     try:
-        return datetime.fromisoformat(cell).timestamp()
+        time = datetime.fromisoformat(cell)
     except ValueError:
         return 0.0
+    return time.timestamp() if time.tzinfo else 0.0
+
+
+def with_safe_times(row: Mapping[str, str]) -> dict[str, str]:
+    """Return a row whose times have a fourth decimal, since a German spreadsheet reads 1.500 as 1500."""
+    times = (column for column in row if column.startswith(("start", "end")))
+    return {**row, **{column: re.sub(r"\.\d{3}$", r"\g<0>0", row[column]) for column in times}}
 
 
 def time_cell(seconds: float) -> str:

@@ -102,7 +102,6 @@ class Export:
         form: the name of its format.
         place: the file and the sheet, for messages.
         ours: :data:`AUTHOR` wrote it, and somebody may have corrected it.
-        predicted: it holds what a model has said, and nobody has changed it.
         annotations: in the order of the file.
         watched: the recordings that it is about, with the place that names each.
         classes: labels that are one class each, whatever signs they have.
@@ -114,7 +113,6 @@ class Export:
     form: str
     place: str
     ours: bool = False
-    predicted: bool = False
     annotations: list[Annotation] = field(default_factory=list)
     watched: dict[str, str] = field(default_factory=dict)
     classes: set[str] = field(default_factory=set)

@@ -12,6 +12,7 @@ from xml.etree.ElementTree import SubElement
 
 from cocon import system
 from cocon.errors import DatasetError
+from cocon.own.tables.predictions import SEAL, refuse_untouched, seal_of
 from cocon.text.terminal import printable
 from cocon.timelines.annotations.annotation import (
     AUTHOR,
@@ -40,6 +41,7 @@ def read_elan(path: Path, context: Context) -> Tiers:
 
     Raises:
         DatasetError: the file is no EAF, its video is not found, or an annotation has no times.
+        PredictionsError: we wrote it, and nobody has corrected it.
     """
     root = read_xml(path)
     if root.tag != "ANNOTATION_DOCUMENT":
@@ -55,6 +57,7 @@ def read_elan(path: Path, context: Context) -> Tiers:
     chosen_tiers = [tiers[name] for name in export.values]
     children = [child for tier in chosen_tiers for child in tier.below(_REFERRING)]
     labelled_by_child = {child.get("ANNOTATION_REF") for child in children if _value(child)}
+    as_written = []
     for tier in chosen_tiers:
         for element in tier.below(_ALIGNED, _REFERRING):
             value = _value(element)
@@ -69,6 +72,10 @@ def read_elan(path: Path, context: Context) -> Tiers:
                 video, start, end, value, where, tier.get("ANNOTATOR"), tier.get("PARTICIPANT")
             )
             export.note(tier.get("TIER_ID"), event)
+            as_written.append((*times[key], value))
+    seal = "".join(element.text for element in root.below("PROPERTY") if element.get("NAME") == SEAL)
+    if export.ours:
+        refuse_untouched(path, seal.strip(), as_written)
     return export
 
 
@@ -219,6 +226,7 @@ def write_elan(
     )
     order = SubElement(root, "TIME_ORDER")
     slots: list[int] = []  # milliseconds
+    as_written = []
     by_label = lanes(segments, classes)
     tier_names = set(by_label)
     for label, events in by_label.items():
@@ -236,6 +244,7 @@ def write_elan(
             root.append(scores)
         for start, end, score in events:
             slots += [round(start * 1000), max(round(end * 1000), round(start * 1000) + POINT)]
+            as_written.append((slots[-2] / 1000, slots[-1] / 1000, label))
             count = len(slots)
             ends = {"TIME_SLOT_REF1": f"ts{count - 1}", "TIME_SLOT_REF2": f"ts{count}"}
             _annotate(tier, _ALIGNED, count - 1, ends, label)
@@ -244,6 +253,7 @@ def write_elan(
         SubElement(order, "TIME_SLOT", TIME_SLOT_ID=f"ts{number}", TIME_VALUE=str(time))
     if warnings:
         SubElement(header, "PROPERTY", NAME="warnings").text = printable("; ".join(warnings))
+    SubElement(header, "PROPERTY", NAME=SEAL).text = seal_of(as_written)
     SubElement(header, "PROPERTY", NAME="lastUsedAnnotationId").text = str(len(slots))
     SubElement(root, "LINGUISTIC_TYPE", LINGUISTIC_TYPE_ID=_EVENT, TIME_ALIGNABLE="true")
     one_to_one = "Symbolic_Association"

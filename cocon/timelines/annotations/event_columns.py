@@ -12,6 +12,7 @@ from cocon.own.tables.columns import (
     COLUMNS,
     OF_THE_PAGE,
     REMARKS,
+    SAVE,
     Row,
     is_total,
     known_names,
@@ -137,7 +138,9 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
     if video and not context.in_folder and not any(any(layout.times_of(row)) for _, row in rows):
         raise NoTimesError(f"{sheet.place} has no times", "fill in start and end")
     labels = list(layout.labels) or _columns_of_names(table, layout, rows)
-    return replace(layout, labels=labels, unclear=times.unclear(row for _, row in rows)), rows
+    # We write no separator of thousands, so a spreadsheet's comma is a decimal one.
+    unclear = set() if ours or SAVE in table.columns else times.unclear(row for _, row in rows)
+    return replace(layout, labels=labels, unclear=unclear), rows
 
 
 def _by_line(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, list[Row]] | None:

@@ -8,8 +8,9 @@ from itertools import pairwise
 from operator import attrgetter
 
 from cocon.errors import ConfigError, DatasetError
-from cocon.own.tables.columns import ACCEPTED_AT, CARRIED, Row, is_edited, known_names, named, to_type
+from cocon.own.tables.columns import CARRIED, Row, answered_at, is_edited, known_names, named, to_type
 from cocon.own.tables.frame_numbers import FrameNumbers
+from cocon.own.tables.predictions import drop_predicted_rows
 from cocon.own.tables.time_columns import FRAMES, is_time, value_of
 from cocon.own.tables.typed_ranges import parse_range
 from cocon.text.tables import Sheet, Table
@@ -24,7 +25,10 @@ from cocon.timelines.annotations.annotation import (
 from cocon.timelines.annotations.event_columns import Layout, layout_of
 from cocon.timelines.annotations.rates import check_rate
 from cocon.timelines.annotations.runs import Change, Steps, are_frames, frame_times_of, regular_step
+from cocon.timelines.annotations.stretches import ROUNDING
 from cocon.timelines.annotations.wall_clock import convert_clock_times
+from cocon.timelines.recordings.unmarked import gaps
+from cocon.video import Span
 
 TABLE = "a table of events"
 #: In the column of ends, this word stands for the end of the recording.
@@ -42,9 +46,12 @@ def read_event_table(sheet: Sheet, context: Context) -> Export | None:
 
     Raises:
         NoAnnotationsError: it has no times or no labels, or names no video.
+        PredictionsError: it has only our predictions.
         DatasetError: several columns may be meant, or a row has a fault, with its line.
     """
     table = sheet.table(known_names(context.columns, events=True))
+    if "start" in table.columns:
+        drop_predicted_rows(table)
     if not (layout_and_rows := layout_of(sheet, table, context)):
         return None
     layout, recordings = _by_recording(sheet, table, *layout_and_rows, context)
@@ -174,7 +181,7 @@ def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Contex
             recording, start, end, "", where, subject=subject, arena=arena, cells=_roles(row, layout)
         )
         event = event._replace(
-            accepted_at=row.get(ACCEPTED_AT, ""), is_edited=is_edited(row), is_carried=bool(row.get(CARRIED))
+            accepted_at=answered_at(row), is_edited=is_edited(row), is_carried=bool(row.get(CARRIED))
         )
         events += [event._replace(label=label) for label in labels]
     return events
@@ -268,12 +275,9 @@ def _changes(label: str, rows: Sequence[tuple[str, set[str]]]) -> list[Change]:
     ]
 
 
-def _not_predicted(rows: Sequence[Row], events: Sequence[Annotation]) -> Iterator[Annotation]:
-    """Yield, as not watched, the time that a timeline of ours has left out or could not read."""
+def _not_predicted(rows: Sequence[Row], events: Sequence[Annotation]) -> list[Annotation]:
+    """Return, as not watched, the time that a timeline of ours has left out or could not read."""
     if not any(_without_range(row["video"]) != row["video"] or row["reason"] for _, row in rows):
-        return
-    covered_until = 0.0
-    for start, end in [*sorted(event[1:3] for event in events), (math.inf, math.inf)]:
-        if start > covered_until:
-            yield events[0]._replace(start=covered_until, end=start, label="")
-        covered_until = max(covered_until, end)
+        return []
+    unwatched = gaps((Span(event.start, event.end) for event in events), Span(0.0, math.inf), ROUNDING)
+    return [events[0]._replace(start=start, end=end, label="") for start, end in unwatched]

@@ -13,11 +13,8 @@ from urllib.parse import parse_qs, unquote, urlsplit
 from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
 from cocon.own.tables.columns import named
-from cocon.timelines.annotations.annotation import (
-    Annotation,
-    Context,
-    Export,
-)
+from cocon.own.tables.predictions import PredictionsError
+from cocon.timelines.annotations.annotation import Annotation, Context, Export
 from cocon.timelines.annotations.documents import read_xml
 from cocon.timelines.annotations.label_studio_export import (
     TIMELINE,
@@ -62,10 +59,11 @@ def read_label_studio(path: Path, content: Any, context: Context) -> Export | No
     objects = [entry for entry in entries if isinstance(entry, dict)]
     if not any("annotation_id" in entry or is_full(entry) for entry in objects):
         return None
+    if all(is_full(entry) and not entry.get("annotations") for entry in objects):
+        raise PredictionsError(path, "submit the tasks in Label Studio, and export them")
     export = Export(LABEL_STUDIO, str(path))
-    export.predicted = all(is_full(entry) and not entry.get("annotations") for entry in objects)
     tasks = tasks_of(path, entries, context, export)
-    export.ours = any(EXACT in task.data for task in tasks) or export.predicted
+    export.ours = any(EXACT in task.data for task in tasks)
     tags = tags_to_read(tasks, context, export)
     for task in tasks:
         if task.values:

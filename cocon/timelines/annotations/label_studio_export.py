@@ -55,19 +55,14 @@ def tasks_of(path: Path, entries: Sequence[Json], context: Context, export: Expo
         path: the file, for messages.
         entries: its content. JSON has an entry per task; JSON-MIN one per annotation, or per open task.
         context: has the tags that the user has named.
-        export: says whether predictions are read, and gets notes on the choices that were made.
+        export: gets notes on the choices that were made.
     """
-    key = "predictions" if export.predicted else "annotations"
-    if export.predicted:
-        export.notes.append("no task is annotated, so the predictions are read")
     by_task: dict[object, tuple[str, Json, list[Json]]] = {}
     for number, entry in enumerate(entries, start=1):
         where = f"{path}, task {number}"
         with malformed(where):
             if isinstance(entry.get("data"), dict):
-                done = [
-                    annotation for annotation in entry.get(key) or () if not annotation.get("was_cancelled")
-                ]
+                done = [one for one in entry.get("annotations") or () if not one.get("was_cancelled")]
                 by_task[where] = where, entry["data"], done
             else:
                 task_id = entry.get("id", where), str(entry.get("video"))
@@ -82,7 +77,9 @@ def tasks_of(path: Path, entries: Sequence[Json], context: Context, export: Expo
                 "the ground truth (JSON does)"
             )
         elif len(done) > 1:
-            export.notes.append(f"of several {key} of a task, the ground truth or else the newest is read")
+            export.notes.append(
+                "of several annotations of a task, the ground truth or else the newest is read"
+            )
         with malformed(where):
             tasks.append(Task(where, data, _final_values(done) if done else None))
     return tasks

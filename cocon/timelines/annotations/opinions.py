@@ -1,7 +1,7 @@
-"""Merges the annotations of several files: a model's do not count, and conflicts are refused."""
+"""Merges the annotations of several files, and refuses conflicts."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from itertools import combinations
 
 from cocon.errors import DatasetError
@@ -11,18 +11,6 @@ from cocon.timelines.annotations.annotation import NONE, Annotation, Export, wit
 from cocon.timelines.annotations.event_table import TABLE
 from cocon.timelines.annotations.label_studio import LABEL_STUDIO
 from cocon.timelines.annotations.observers import interleave
-
-
-def drop_predictions(exports: Sequence[Export]) -> Iterator[str]:
-    """Empty the files of predictions that nobody has corrected, and yield a note on each.
-
-    A model that learned from them would confirm itself, and one that was scored on them would be right.
-    """
-    for export in exports:
-        if export.predicted:
-            export.annotations = []
-            export.watched = {}
-            yield f"{export.place} has only predictions, which nobody has corrected"
 
 
 def joined(exports: Sequence[Export]) -> list[Annotation]:

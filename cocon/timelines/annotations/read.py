@@ -1,7 +1,7 @@
 """Reads files of annotations in any supported format, and merges them into one list of events.
 
-Each file or sheet is parsed into an :class:`Export`. Then :func:`_merge` resolves what depends on several
-exports, such as two observers of one recording. Last, the log says what was read and what was left out.
+Each file or sheet is parsed into an :class:`Export`. Then what depends on several exports is resolved, such
+as two observers of one recording. Last, the log says what was read and what was left out.
 """
 
 import contextlib
@@ -16,8 +16,8 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.datasets.label_sets import labels_in
 from cocon.errors import DatasetError
-from cocon.files.written import is_unchanged_wherever_written
 from cocon.own.tables.columns import check_found, known_names, usual_column
+from cocon.own.tables.predictions import PredictionsError
 from cocon.signals.recordings import signal_at
 from cocon.text.json_rows import JSON_HINT
 from cocon.text.messages import log_once
@@ -34,9 +34,9 @@ from cocon.timelines.annotations.event_table import TABLE, read_event_table
 from cocon.timelines.annotations.label_studio import CONFIGURATION, read_label_studio
 from cocon.timelines.annotations.layout import LaidOut, move_to_recordings
 from cocon.timelines.annotations.observers import SecondOpinion, observer_in, take_second_opinions
-from cocon.timelines.annotations.opinions import drop_predictions, joined
+from cocon.timelines.annotations.opinions import joined
 from cocon.timelines.annotations.sample_labels import read_sample_labels
-from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS, has_saved_columns, join_saved_tables
+from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS, join_saved_tables, saved_marks
 from cocon.timelines.annotations.subtitles import read_subtitles
 from cocon.timelines.annotations.tiers import Tiers, label_tiers
 from cocon.timelines.annotations.video_names import VideoNames
@@ -94,22 +94,13 @@ class _ParsedFiles:
     """The exports of some files, the errors of those that are refused, and the names of unknown ones."""
 
     exports: list[Export] = field(default_factory=list)
-    refused: list[NoAnnotationsError] = field(default_factory=list)
+    refused: list[DatasetError] = field(default_factory=list)
     unknown: list[str] = field(default_factory=list)
 
     @property
     def used(self) -> list[Export]:
         """The exports that say something about a recording."""
         return [export for export in self.exports if export.watched or export.annotations]
-
-
-@dataclass(frozen=True)
-class _Merged:
-    """The events of all exports, those of second observers, and a sentence on each part that was left out."""
-
-    annotations: list[Annotation]
-    second_opinions: list[SecondOpinion]
-    left_out: list[str]
 
 
 def read_annotations(
@@ -144,8 +135,8 @@ def read_annotations(
     is_single_file = sum(path.suffix.lower() not in unlikely_suffixes for path in files) <= 1
     names = VideoNames(videos, {recording.id: recording.video for recording in layout})
     # The tables that the labelling page saves have fixed column names.
-    are_saved_tables = all(has_saved_columns(path, list(SAVED_TIME_COLUMNS.values())) for path in files)
-    if columns is None or are_saved_tables:
+    columns = columns or Columns()
+    if columns != Columns() and all(saved_marks(path, **SAVED_TIME_COLUMNS) for path in files):
         columns = Columns()
     context = Context(names, columns, source.is_dir(), is_single_file, literal, maybe_clips)
 
@@ -158,27 +149,30 @@ def read_annotations(
         return None
     check_found(source, columns, {name for export in exports for name in export.named})
 
-    if all(export.predicted for export in exports):
-        raise DatasetError(
-            f"{source} has only predictions, which nobody has corrected",
-            "correct them and save the file, or annotate a recording",
-        )
+    # Events can only be compared once each has its label, its observer, and its time in a recording.
+    parsed.refused += label_tiers([export for export in exports if isinstance(export, Tiers)], columns)
+    _name_observers(source, exports)
+    move_to_recordings(exports, layout)
+    # Where exports cover the same time, one wins: a later saved answer over an earlier one, and the reference
+    # observer over the others.
+    second_opinions = join_saved_tables(exports, columns.reference)
+    second_opinions += take_second_opinions(exports, columns.reference)
+    annotations = joined(exports)
 
-    merged = _merge(source, exports, columns, layout)
     is_table = all(export.form == TABLE for export in exports)
-    if not is_table and not any(event.label for event in merged.annotations):
+    if not is_table and not any(event.label for event in annotations):
         raise DatasetError(f"{source} has no annotated recording", "annotate one, and export again")
     if not columns.label:
-        _check_classes(source, merged.annotations)
-    _log_outcome(source, parsed, merged)
+        _check_classes(source, annotations)
+    _log_outcome(source, parsed, annotations, second_opinions)
     our_timelines = [export for export in exports if export.ours and export.form != TABLE]
     return Reading(
-        merged.annotations,
+        annotations,
         classes={label for export in exports for label in export.classes},
         timelines={video for export in our_timelines for video in export.watched},
         is_table=is_table,
         is_complete=not (parsed.refused or parsed.unknown),
-        second_opinions=merged.second_opinions,
+        second_opinions=second_opinions,
     )
 
 
@@ -188,22 +182,6 @@ def _files_to_parse(source: Path, *, has_layout: bool) -> list[Path]:
     if has_layout and source.is_dir():
         return [path for path in files if path.stem != "layout"]
     return files
-
-
-def _merge(source: Path, exports: Sequence[Export], columns: Columns, layout: Sequence[LaidOut]) -> _Merged:
-    """Merge the exports. They are changed in place, and afterwards hold only the events that are used."""
-    # Events can only be compared once each has its label, its observer, and its time in a recording.
-    speech_tiers = label_tiers([export for export in exports if isinstance(export, Tiers)], columns)
-    _name_observers(source, exports)
-    move_to_recordings(exports, layout)
-
-    predictions = list(drop_predictions(exports))
-
-    # Where exports cover the same time, one wins: a later saved answer over an earlier one, and the reference
-    # observer over the others.
-    second_opinions = join_saved_tables(exports, columns.reference)
-    second_opinions += take_second_opinions(exports, columns.reference)
-    return _Merged(joined(exports), second_opinions, left_out=speech_tiers + predictions)
 
 
 def _name_observers(source: Path, exports: Sequence[Export]) -> None:
@@ -239,7 +217,6 @@ def _parse_file(path: Path, context: Context, parsed: _ParsedFiles) -> None:
         if export is None:
             parsed.unknown.append(place)
         else:
-            export.predicted |= export.ours and is_unchanged_wherever_written(path)
             parsed.exports.append(export)
 
     suffix = path.suffix.lower()
@@ -274,7 +251,7 @@ def _parse_file(path: Path, context: Context, parsed: _ParsedFiles) -> None:
 def _refusals_kept(parsed: _ParsedFiles) -> Iterator[None]:
     try:
         yield
-    except NoAnnotationsError as error:
+    except (NoAnnotationsError, PredictionsError) as error:
         parsed.refused.append(error)
 
 
@@ -341,15 +318,20 @@ def _check_classes(source: Path, annotations: Sequence[Annotation]) -> None:
         )
 
 
-def _log_outcome(source: Path, parsed: _ParsedFiles, merged: _Merged) -> None:
+def _log_outcome(
+    source: Path,
+    parsed: _ParsedFiles,
+    annotations: Sequence[Annotation],
+    second_opinions: Sequence[SecondOpinion],
+) -> None:
     """Log what was read, what was left out and what is in doubt, each once per source."""
 
     def log_note(level: int, text: str) -> None:
         log_once(log, level, source.absolute(), printable(text, keep="\n"))
 
-    log_note(logging.INFO, "\n  ".join(_summary_lines(source, parsed, merged.annotations)))
+    log_note(logging.INFO, "\n  ".join(_summary_lines(source, parsed, annotations)))
 
-    left_out = [*merged.left_out, *(f"{error.message} ({error.hint})" for error in parsed.refused)]
+    left_out = [f"{error.message} ({error.hint})" for error in parsed.refused]
     for sentence in left_out[:_MAX_LOG_LINES]:
         log_note(logging.WARNING, f"left out: {sentence}")
     if len(left_out) > _MAX_LOG_LINES:
@@ -358,7 +340,7 @@ def _log_outcome(source: Path, parsed: _ParsedFiles, merged: _Merged) -> None:
         log_note(logging.DEBUG, f"left out: {sentence}")
 
     doubts = [doubt for export in parsed.exports for doubt in export.doubts]
-    for doubt in [*merged.second_opinions, *doubts][:_MAX_LOG_LINES]:
+    for doubt in [*second_opinions, *doubts][:_MAX_LOG_LINES]:
         log_note(logging.WARNING, printable(str(doubt)))
 
 

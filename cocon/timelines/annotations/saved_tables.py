@@ -6,7 +6,6 @@ Each also carries the rows of earlier rounds, which are copies and no second opi
 A row whose label has been emptied withdraws the earlier answers about its time.
 """
 
-import contextlib
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -14,11 +13,12 @@ from itertools import combinations, product
 from pathlib import Path
 from typing import NamedTuple
 
-from cocon.own.tables.columns import OF_THE_PAGE
+from cocon.own.tables.columns import saved_rows
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export
 from cocon.timelines.annotations.observers import SecondOpinion
-from cocon.timelines.annotations.stretches import ROUNDING, clipped, span_of, stretches_of, time_outside
+from cocon.timelines.annotations.stretches import ROUNDING, clipped, span_of, stretches_of
+from cocon.timelines.recordings.unmarked import gaps
 from cocon.video import Span
 
 #: `cocon suggest` gives these names to its columns of times in a project whose settings name other columns or
@@ -26,14 +26,11 @@ from cocon.video import Span
 SAVED_TIME_COLUMNS = {"start": "start_seconds", "end": "end_seconds"}
 
 
-def has_saved_columns(path: Path, times: Sequence[str]) -> bool:
-    """Return whether a file has exactly the columns of a saved table, with these names for start and end."""
-    with contextlib.suppress(OSError), path.open(encoding="utf-8-sig", errors="replace") as file:
-        # A spreadsheet may have saved it again with semicolons.
-        header = file.readline(200).strip().replace(";", ",").split(",")
-        optional = {"group", *OF_THE_PAGE}
-        return header[:5] == ["video", *times, "label", "split"] and set(header[5:]) <= optional
-    return False
+def saved_marks(path: Path, start: str, end: str) -> list[dict[str, str]]:
+    """Return the rows of a saved table whose times are in these columns, as "start" and "end"; or none."""
+    rows = saved_rows(path, ["video", start, end, "label"], ["split"], ["split", "group"])
+    lists_recordings = not all(row["label"] for row in rows)
+    return [row | {"start": row[start], "end": row[end]} for row in rows] if lists_recordings else []
 
 
 class _Author(NamedTuple):
@@ -184,7 +181,7 @@ def _overlaid(answers: Sequence[_Answer]) -> list[_Answer]:
     kept: list[_Answer] = []
     for answer in answers:
         taken = [earlier.span for earlier in kept if _contested(earlier, answer)]
-        for free in time_outside(taken):
+        for free in gaps(taken, Span(0.0, math.inf), ROUNDING):
             if rows := clipped(answer.rows, free):
                 kept.append(answer._replace(span=span_of(rows), rows=rows))
     return kept

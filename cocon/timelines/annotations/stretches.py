@@ -51,11 +51,3 @@ def clipped(rows: Iterable[Row], span: Span) -> list[Row]:
         if start < end or span.start <= row.start < span.end:
             parts.append(row._replace(start=start, end=end))
     return parts
-
-
-def time_outside(rows: Iterable[Row]) -> list[Span]:
-    """Return all time that no row covers, from minus to plus infinity."""
-    covered = [span_of(stretch) for stretch in stretches_of(rows)]
-    starts = [-math.inf, *(span.end for span in covered)]
-    ends = [*(span.start for span in covered), math.inf]
-    return list(map(Span, starts, ends))

@@ -11,6 +11,7 @@ from cocon import system
 from cocon.errors import DatasetError
 from cocon.files import write_text
 from cocon.own.tables.columns import to_type
+from cocon.own.tables.predictions import SEAL, refuse_untouched, seal_of
 from cocon.text.decoding import read_text
 from cocon.text.times import parse_time, timestamp
 from cocon.timelines.annotations.annotation import (
@@ -32,6 +33,7 @@ POINT_SHOWN = 0.5
 _POINT = "point-"
 #: Our own files have this comment, followed by the relative path of the video.
 _OF_VIDEO = f"NOTE {AUTHOR}'s timeline of "
+_SEALED = f"NOTE {SEAL} "
 #: With ``--column label=text``, whatever a cue says is a label.
 _TEXT = "text"
 #: <i>, <v Anna>, <00:01.000>, and SRT's {\an8}
@@ -47,15 +49,17 @@ def read_subtitles(path: Path, context: Context) -> Export:
 
     Raises:
         NoAnnotationsError: the cues are speech, or what a camera has measured.
+        PredictionsError: we wrote it, and nobody has corrected it.
         DatasetError: the video is not found, or there is text without times, or times without text.
     """
     check_size(path)
     if not (blocks := _blocks(read_text(path))):
         raise DatasetError(f"{path} is empty", f"export it again; if nothing happens, write a cue '{NONE}'")
-    notes = (lines[0].removeprefix(_OF_VIDEO) for _, lines in blocks if lines[0].startswith(_OF_VIDEO))
-    linked = unquote(next(notes, ""), errors="surrogateescape")
+    linked = unquote(_comment(blocks, _OF_VIDEO), errors="surrogateescape")
     export = Export("WebVTT" if path.suffix.lower() == ".vtt" else "SRT", str(path), ours=bool(linked))
     cues = list(_cues(path, blocks))
+    if export.ours:
+        refuse_untouched(path, _comment(blocks, _SEALED), (cue[1:4] for cue in cues))
     export.named |= {_TEXT} & set(context.columns.label)
     if not (export.ours or export.named):
         _check_are_labels(path, [cue.label for cue in cues])
@@ -64,6 +68,13 @@ def read_subtitles(path: Path, context: Context) -> Export:
     for cue in cues:
         export.add(cue._replace(video=video), typed=True)
     return export
+
+
+def _comment(blocks: _Blocks, beginning: str) -> str:
+    """Return the rest of the first comment with some beginning, or ""."""
+    return next(
+        (lines[0].removeprefix(beginning) for _, lines in blocks if lines[0].startswith(beginning)), ""
+    )
 
 
 def _video(path: Path, linked: str, context: Context) -> str:
@@ -152,4 +163,5 @@ def write_subtitles(
                 end = start + POINT_SHOWN
             text = html.escape(shown(label), quote=False).replace("{\\", "&#123;\\")
             blocks.append(f"{name}{timestamp(start)} {_ARROW} {timestamp(end)}\n{text}")
+    blocks.insert(2, _SEALED + seal_of(cue[1:4] for cue in _cues(path, _blocks("\n\n".join(blocks)))))
     write_text(path, "\n\n".join(blocks) + "\n")

@@ -85,8 +85,8 @@ def is_remark(name: str, values: set[str], kind: str = "") -> bool:
     return values != {name} and any(REMARKS.fullmatch(word) or word.lower() == SCORE for word in (name, kind))
 
 
-def label_tiers(exports: Sequence[Tiers], columns: Columns) -> list[str]:
-    """Give the exports their annotations; returns a sentence on the tiers of speech, which are left out.
+def label_tiers(exports: Sequence[Tiers], columns: Columns) -> list[DatasetError]:
+    """Give the exports their annotations; return the refusal of the tiers of speech, if there are any.
 
     Raises:
         DatasetError: the user has named no tier, and all hold speech, or several have one word as only value.
@@ -147,14 +147,14 @@ def _spoken(tiers: dict[str, list[Annotation]]) -> list[str]:
     return [tier for tier, values in texts.items() if tier in spoken or (spoken and _all_differ(values, 10))]
 
 
-def _on_speech(tiers: dict[str, list[Annotation]], spoken: Sequence[str], *, has_own: bool) -> str:
-    """Return the warning about tiers of speech, or raise it as a DatasetError if no other tier is left."""
+def _on_speech(tiers: dict[str, list[Annotation]], spoken: Sequence[str], *, has_own: bool) -> DatasetError:
+    """Return the refusal of the tiers of speech, or raise it if no other tier is left."""
     first = next(event for event in tiers[spoken[0]] if event.label)
     sentence = f"{first.origin}: the values of {listed(spoken)} seem to be speech, as '{first.label[:40]}'"
     hint = f"if they are behaviours, name all tiers to read: {to_type('label', *list(tiers)[:12])}"
     if not has_own and not any(annotations for tier, annotations in tiers.items() if tier not in spoken):
         raise DatasetError(sentence, hint)
-    return f"{sentence} ({hint})"
+    return DatasetError(sentence, hint)
 
 
 def _marked(tiers: dict[str, list[Annotation]], tiers_are_named: bool) -> set[str]:

@@ -13,22 +13,23 @@ from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN
-from cocon.errors import DatasetError
+from cocon.datasets.ranges import check_ends
 from cocon.migrations.marks import last_state_of_marks
 from cocon.own.answers.order import Answer, Mark, as_answers, differences, ranges_of, within
 from cocon.own.answers.project import ProjectAnswers
-from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, CARRIED, PROJECT, rows_of, seconds_of
+from cocon.own.partners.observed import with_own_files
+from cocon.own.tables.columns import ACCEPTED_LABEL, CARRIED, PROJECT, answered_at, has_lost_time, seconds_of
 from cocon.own.tables.label_table import Row
 from cocon.own.tables.table_owner import project_cell, read_settings
-from cocon.text.tables import open_table
 from cocon.text.terminal import duration, printable
 from cocon.text.times import parse_time
 from cocon.text.words import listed
 from cocon.timelines.annotations.annotation import as_meant
 from cocon.timelines.annotations.read import annotation_files
-from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS, has_saved_columns
+from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS, saved_marks
 from cocon.timelines.marking.recordings import Recordings, read_recordings, recordings_in_table
 from cocon.timelines.recordings.events import Event, read_events
+from cocon.video import Span
 
 log = logging.getLogger(__name__)
 
@@ -73,15 +74,7 @@ class RecordingAnswers(ProjectAnswers):
 
     def saved_rows(self, path: Path) -> list[Row]:
         """Take a table with the columns of a page. Its times are called "start" and "end"."""
-        names_of_times = list(SAVED_TIME_COLUMNS), list(SAVED_TIME_COLUMNS.values())
-        if not any(has_saved_columns(path, times) for times in names_of_times):
-            return []
-        with suppress(DatasetError), open_table(path, {"video": [], "label": []}) as table:
-            table.columns[1:3] = list(SAVED_TIME_COLUMNS)
-            rows = [row for _, row in rows_of(table, literal=False) if row["split"] != "split"]
-            # The page lists every recording in a row without a label.
-            return rows if not all(row["label"] for row in rows) else []
-        return []
+        return saved_marks(path, "start", "end") or saved_marks(path, **SAVED_TIME_COLUMNS)
 
     def answers_in(self, rows: Sequence[Row], column: str) -> list[Answer]:
         """Return an answer for each accepted excerpt, or none if the rows are of other recordings."""
@@ -91,7 +84,7 @@ class RecordingAnswers(ProjectAnswers):
         marks = []
         excerpts: dict[tuple[str, float], list[float]] = defaultdict(list)
         for row in rows:
-            time = seconds_of(row.get(ACCEPTED_AT, ""))
+            time = seconds_of(answered_at(row))
             is_answer = row[column] or (row["end"] and (time or row.get(ACCEPTED_LABEL)))
             if not (is_answer and self.has(recording := self._recording_of(row))):
                 continue
@@ -99,13 +92,22 @@ class RecordingAnswers(ProjectAnswers):
                 start, end = (
                     round(parse_time(cell), 3) for cell in (row["start"], row["end"] or row["start"])
                 )
-                split = TEST if row["split"] == TEST else TRAIN
+                split = TEST if row.get("split") == TEST else TRAIN
                 marks.append((recording, time, Mark(start, end, as_meant(row[column]), split)))
-                if time and not row.get(CARRIED):
+                if time and not (row.get(CARRIED) or has_lost_time(row)):
                     excerpts[recording, time] += [start, end]
         # What an excerpt leaves out between its rows could not be told.
         marks += [(*key, Mark(min(edges), max(edges), "", TRAIN)) for key, edges in excerpts.items()]
         return as_answers(marks)
+
+    def check(self, answers: Sequence[Answer]) -> None:
+        """Refuse marks beyond the end of their recording, as when a spreadsheet has read 1.500 as 1500."""
+        if not (answers and self.settings and self.settings.videos.is_dir()):
+            return
+        with with_own_files(self.settings):
+            for recording, _, marks, table in answers:
+                last = Span(0.0, max((mark.end for mark in marks if mark.label), default=0.0))
+                check_ends([replace(self.recordings.row(recording, last, "", TRAIN), origin=table)])
 
     def _recording_of(self, row: Row) -> str:
         name = row["video"]

@@ -102,7 +102,7 @@ def test_a_timeline_and_its_summary_cover_the_time_of_each_person(folder: Path) 
     write_losslessly(Path("long.mov"), tiles(late, [NOBODY] * 60, [BLUE] * 60), FPS)
     options = ["--timeline", "--threshold", 0, "--output", "rows.csv", "--summary", "summary.csv"]
     assert run("predict", "long.mov", "--model", folder, "--per-person", *options, "--output", "a.vtt") == 0
-    segments = [("1", "0.000", "6.000", BLUE, "90"), ("2", "2.400", "5.000", RED, "10")]
+    segments = [("1", "0.0000", "6.0000", BLUE, "90"), ("2", "2.4000", "5.0000", RED, "10")]
     assert cells("rows.csv", "person", "start", "end", "label", "x") == segments
     summary = cells("summary.csv", "person", "label", "observed_duration", "share")
     assert len(summary) == 2 * len(CLASSES)

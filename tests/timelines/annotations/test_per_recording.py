@@ -198,14 +198,14 @@ def test_a_timeline_for_elan_is_corrected_and_read_again(read, tmp_path, videos)
     segments = [(0, 0.5, None, 1), (0.5, 2, "<eat> & 飲む", 0.9), (1, 3, "rear", 0.6), (3, 4, "", 0)]
     path = tmp_path / "timeline.eaf"
     write_elan(path, videos / "day 2" / "c.mp4", segments, ["jump", "rear"])
-    assert read(path.name) == [("day 2/c.mp4", *segment[:3]) for segment in segments[1:]]
     text = path.read_text()
+    assert read(path.name, text + "\n") == [("day 2/c.mp4", *segment[:3]) for segment in segments[1:]]
     assert 'TIER_ID="jump"' in text
     assert ">0.60<" in text
     corrected = text.replace('"1000"', '"1250"').replace(">rear<", ">jump<")
     assert read(path.name, corrected)[1] == ("day 2/c.mp4", 1.25, 3, "jump")
     write_elan(path, videos / "a.mp4", segments[:1])
-    assert read(path.name) == [("a.mp4", 0, inf, NONE)]
+    assert read(path.name, path.read_text() + "\n") == [("a.mp4", 0, inf, NONE)]
 
 
 def tiers_of(**values):

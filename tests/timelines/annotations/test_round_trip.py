@@ -1,6 +1,7 @@
 """What ``cocon predict`` writes comes back the same, and what a person has corrected is never lost."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from hypothesis import strategies as st
 from cocon.cli import main
 from cocon.config.schema import FolderDataset
 from cocon.errors import DatasetError, OutputError
+from cocon.files import sha256_of, write_text
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import Results
 from cocon.inference.timeline import Segment, WindowScores
@@ -62,6 +64,11 @@ def submit(path):
     )
 
 
+def confirm(path):
+    """As somebody does who has found no mistake."""
+    path.write_text(re.sub("NOTE cocon_prediction.*", "", path.read_text()) + "\n")
+
+
 @st.composite
 def timelines(draw):
     """Classes, and for each video its format, its range and its events; times are whole milliseconds."""
@@ -99,8 +106,7 @@ def test_timelines_come_back_the_same_alone_and_mixed(recordings, drawn):
         results_of(recordings / path, events, classes, span).save(file := folder / f"out{number}{suffix}")
         if suffix == ".json":
             submit(file)
-        with file.open("a") as checked:
-            checked.write("\n")
+        confirm(file)
     read = events_in(folder if len(found) > 1 else file, recordings)
     for path, _, span, events in found:
         own = [event for event in read if event.recording == path.rpartition(".")[0]]
@@ -140,6 +146,7 @@ def test_a_range_comes_back_however_it_was_typed(tmp_path, videos, times):
     typed = path.read_text().replace(f"{videos / 'a.mp4'}@1.500-4.000", f'"{videos / "a.mp4"}@{times}"')
     assert times in typed
     path.write_text(typed)
+    confirm(path)
     assert min(event.start for event in events_in(path, videos)) == 1.5, "the time before it is unknown"
 
 
@@ -170,18 +177,28 @@ def test_predictions_that_nobody_has_corrected_are_not_the_truth(tmp_path, video
     assert {event.recording for event in events_in(path.parent, videos)} == {"b"}
 
 
-@pytest.mark.parametrize("source", [".", "predicted", "far/away"])
-def test_predictions_are_known_after_they_were_moved(tmp_path, videos, monkeypatch, source):
+@pytest.mark.parametrize("suffix", [".eaf", ".vtt", ".csv"])
+@given(timelines())
+def test_predictions_are_known_on_another_machine_with_other_line_ends(recordings, suffix, drawn):
+    classes, ((path, _, span, events), *_) = drawn
+    shutil.rmtree(folder := recordings.with_name("predicted"), ignore_errors=True)
+    results_of(recordings / path, events, classes, span).save(file := folder / f"out{suffix}")
+    (folder / ".cocon_written").unlink()
+    file.write_text(file.read_text(), newline="\n" if suffix == ".csv" else "\r\n")
+    with pytest.raises(DatasetError, match="only predictions, which nobody has corrected"):
+        events_in(file, recordings)
+
+
+@pytest.mark.parametrize("note", [".cocon_written", "predicted/.cocon_written", "cache/written/{}"])
+def test_predictions_without_a_seal_are_known_by_their_noted_hash(tmp_path, videos, monkeypatch, note):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COCON_CACHE", str(tmp_path / "cache"))
-    results_of(videos / "a.mp4", EVENTS).save(written := tmp_path / source / "a.eaf")
-    if source != "far/away":  # another user has written it
-        shutil.rmtree("cache")
-    (tmp_path / "marks").mkdir()
-    path = written.rename(tmp_path / "marks" / "a.eaf")
+    results_of(videos / "a.mp4", EVENTS).save(path := tmp_path / "marks" / "a.eaf")
+    path.write_text(re.sub(".*cocon_prediction.*\n", "", path.read_text()))
+    write_text(Path(note.format(sha256_of(path))), sha256_of(path))
     with pytest.raises(DatasetError, match="only predictions, which nobody has corrected"):
         events_in(path, videos)
-    path.write_text(path.read_text() + "\n")
+    confirm(path)
     assert {event.recording for event in events_in(path, videos)} == {"a"}
 
 

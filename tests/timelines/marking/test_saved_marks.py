@@ -7,6 +7,7 @@ import re
 import shutil
 import tempfile
 import time
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -35,11 +36,21 @@ from cocon.own.partners.given_views import GivenViews
 from cocon.own.tables.columns import PROJECT, SAVE, time_cell
 from cocon.own.tables.table_owner import read_settings
 from cocon.timelines.annotations import NONE
+from cocon.timelines.marking.saved_marks import RecordingAnswers
 from cocon.timelines.recordings.events import Event, write_events
 from cocon.timelines.recordings.listing import list_untrimmed
 from tests.browsers import save as download
 from tests.browsers import visit
 from tests.releases.archives import begin_with
+from tests.spreadsheets import (
+    LIBREOFFICE,
+    SAVED_AGAIN,
+    Row,
+    as_saved_by_0_21,
+    rearranged,
+    save_again,
+    with_local_dates,
+)
 from tests.workflow.test_observed import write_tracks
 
 if TYPE_CHECKING:
@@ -101,7 +112,6 @@ def save(page: Page, places: set[int], path: str) -> list[Mark]:
     """Save as a browser that remembers nothing, with an event in some excerpts; return all marks."""
     rows = list(page["rows"])
     now = time_cell(time.time())
-    constant = page["constant"] | {SAVE: f"{page['made']}/{now}"}
     for place in sorted(places):
         row = {"accepted_at": now} | page["excerpts"][place]["row"]
         middle = f"{float(row['start']) + 1:.3f}"
@@ -109,7 +119,9 @@ def save(page: Page, places: set[int], path: str) -> list[Mark]:
     with open(path, "w", newline="") as file:
         table = csv.DictWriter(file, page["columns"])
         table.writeheader()
-        table.writerows(row | constant | {"accepted_label": row["label"]} for row in rows)
+        for row in rows:
+            copies = {"accepted_label": row["label"], SAVE: f"{page['made']}/{now}/{row['accepted_at']}"}
+            table.writerow(row | page["constant"] | copies)
     return marks_in(rows)
 
 
@@ -309,7 +321,7 @@ def test_edits_by_hand_count_in_a_folder_that_has_the_earlier_table(has_next_rou
         table.write_text(table.read_text().replace(",shake,train,", f",{label},train,", 1))
     if has_next_round:
         save(next_page(), set(), "labels.csv")
-        assert table.read_text().count("2003-01-01T00:00:00.123Z") == 2
+        assert table.read_text().count(",2003-01-01T00:00:00.123Z") == 2
     shutil.copy(table, "tabs/b.csv")
     start_run("tabs")
     events = list_untrimmed(read_settings(RESULTS)).table_events
@@ -327,6 +339,94 @@ def test_a_later_save_corrects_a_folder_of_tables() -> None:
     with pytest.raises(DatasetError, match=r"later answers in labels\.csv"):
         start_run()
     assert sorted(row["label"] for row in next_page()["rows"] if row["label"]) == [NONE, "twitch"]
+
+
+@pytest.mark.usefixtures("project")
+@pytest.mark.parametrize("saved", SAVED_AGAIN)
+def test_a_table_that_libreoffice_has_saved_has_the_same_answers(saved: str) -> None:
+    project = RecordingAnswers(RESULTS, read_settings(RESULTS))
+    tables = [LIBREOFFICE / "marks.csv", LIBREOFFICE / saved.format("marks")]
+    original, again = (project.answers_in(project.saved_rows(table), "label") for table in tables)
+    assert len(original) == 4
+    assert again == original
+    assert start_run(str(tables[1])) == [("a.csv", 84.35), ("a.csv", 88.55), ("b.csv", 36)]
+
+
+def label_at(mark: Mark, **cells: str) -> Callable[[Row], Row]:
+    """Return the change that puts some cells into the row of an event."""
+    return lambda row: row | cells if marks_in([row]) == [mark] else row
+
+
+@pytest.mark.usefixtures("project")
+@pytest.mark.parametrize(
+    ("name", "given", "changes"),
+    [
+        ("labels.csv", "labels.csv", [rearranged]),
+        ("labels (1).csv", "labels.csv", [rearranged, with_local_dates]),
+        ("labels.xlsx", "labels.xlsx", [as_saved_by_0_21, with_local_dates]),
+    ],
+)
+def test_the_first_page_and_a_spreadsheet_change_two_events_and_keep_the_second_round(
+    name: str, given: str, changes: list[Callable[[Row], Row]]
+) -> None:
+    first_page = next_page()
+    for place in range(3):
+        accept(first_page, place, 2001 + place)
+    withdrawn, edited, _ = save(first_page, {0, 1, 2}, "labels.csv")
+    start_run("labels.csv")
+    both_rounds = save(next_page(), {0, 1}, "labels.csv")
+    assert start_run("labels.csv") == both_rounds
+    for place, excerpt in enumerate(first_page["excerpts"]):
+        if marks_in([excerpt["row"] | {"label": "shake"}]) == [withdrawn]:
+            accept(first_page, place, 2010)
+    save(first_page, {0, 1, 2}, ".saved.csv")
+    on_the_page = label_at(withdrawn, label="", accepted_label="")
+    save_again(".saved.csv", name, on_the_page, label_at(edited, label="twitch"), *changes)
+    expected = [mark for mark in both_rounds if mark not in (withdrawn, edited)]
+    assert start_run(given) == start_run() == marks_in(next_page()["rows"]) == expected
+    assert "twitch" in JOINED.read_text()
+
+
+@pytest.mark.usefixtures("project")
+def test_a_first_table_without_the_columns_of_its_page_deletes_no_later_round() -> None:
+    save(next_page(), {0}, "labels.csv")
+    first_round = Path("labels.csv").read_text().splitlines()
+    start_run("labels.csv")
+    both = save(next_page(), {0}, "labels.csv")
+    start_run("labels.csv")
+    Path("labels.csv").write_text("\n".join(",".join(line.split(",")[:5]) for line in first_round))
+    assert marks_in(next_page()["rows"]) == both
+
+
+@pytest.mark.usefixtures("project")
+def test_marks_beyond_the_end_of_their_recording_are_refused_and_not_kept() -> None:
+    page = next_page()
+    marks = save(page, {0}, "labels.csv")
+    save(page, {1}, "labels (1).csv")
+    Path("labels (1).csv").write_text(re.sub(r"\.(\d{3}),", r"\1,", Path("labels (1).csv").read_text()))
+    with pytest.raises(DatasetError, match=r"labels \(1\)\.csv: \d+000 s is beyond the end"):
+        start_run("labels.csv")
+    Path("labels (1).csv").unlink()
+    assert start_run("labels.csv") == marks
+
+
+@pytest.mark.browser
+@pytest.mark.usefixtures("project")
+def test_an_excerpt_that_is_accepted_again_wins_over_an_edit_by_hand(tab: "Tab") -> None:
+    next_page()
+    tab.set_viewport_size({"width": 390, "height": 800})
+    visit(tab, Path("label.html").absolute())
+    for key in ("n", *"shake", "Enter", "1", "Enter", "PageUp"):
+        tab.keyboard.press(key)
+    heads = tab.locator(".head button")
+    assert heads.evaluate_all("all => all.every((head) => head.scrollWidth <= head.clientWidth)")
+    table = download(tab, Path("labels.csv"))
+    (mark,) = start_run("labels.csv")
+    save_again(table, table, label_at(mark, label="twitch"))
+    assert start_run() == []
+    tab.keyboard.press("Enter")
+    save_again(download(tab, table), table, with_local_dates)
+    assert start_run() == [mark]
 
 
 @pytest.mark.browser
