@@ -46,6 +46,14 @@ def test_a_sweep_is_planned_before_the_download(fresh: Workflow) -> None:
         assert fresh.plan(target, "--configfile", str(fresh.folder / "sweep.yaml"))["get"] == 1
 
 
+@pytest.mark.thorough
+def test_an_ablation_is_estimated_after_its_download(fresh: Workflow) -> None:
+    (fresh.folder / "study.yaml").write_text("ablations: {a: {dataset: hmdb51, seeds: 2, splits: ['1']}}")
+    short = ["--config", "jobs={extract: {trial: false}}", "--until", "pretrain_stage1"]
+    output = fresh.run("ablation_a", "--configfile", "study.yaml", *short)
+    assert output.count("this run has 4 trainings; expect roughly") == 1
+
+
 def test_a_sweep_without_its_videos_stops_no_other_target(fresh: Workflow) -> None:
     dataset = "{kind: folder, recipe: tiny, shards: 1, videos: unplugged}"
     ablation = "{dataset: mine, pretrainings: [cocon], sweep: {pretraining.loss.centred: [false, true]}}"
