@@ -192,6 +192,10 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # leave_one_group_out or null]
     folds: null
     auto_split: false  # without a column split and without folds, a quarter of the groups is tested
+    # the parts of the paths that name a group: subject# (these letters and a number), word2 (of the name, without
+    # classes), folder1 (that of the file), subfolder (that below the class), beginning, same_take; null: all that leave
+    # each class a quarter to test; --group-by sets it [list, each text or null]
+    group_by: null
     # videos that the table does not list are trained on without a label, and a changed label reruns neither pretraining
     # nor features; the encoders are kept until a quarter of the training clips is new to them or gone; cocon run FOLDER
     # sets it
@@ -199,8 +203,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # each run updates the table that cocon run FOLDER has written with the clips that were added, moved or deleted, and
     # keeps your edits; --follow-folders sets it
     follow_folders: false
-    # where runs record the files of a dataset with use_unlabelled or untrimmed, so that moved ones keep their paired
-    # files and splits; null: known_files.json among its results [path or null]
+    # where runs record the files, so that known ones keep their groups, splits and paired files; the table of files
+    # lies beside it, as .csv; null: known_files.json among its results [path or null]
     known_files: null
     # all videos of the folder are recordings that are stored whole, and the table marks events in them; cocon run
     # FOLDER sets it for a table with times, and for long unlabelled videos

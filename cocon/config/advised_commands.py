@@ -34,6 +34,7 @@ OPTIONS_OF_KEYS = {
     "columns": "--column",
     "follow_folders": "--follow-folders",
     "frame_rate": "--rate",
+    "group_by": "--group-by",
     "model_views": "--model-views",
     "motif_names": "--motif-names",
     "motifs": "--motifs",

@@ -142,7 +142,7 @@ def _defaults_and_users_keys(sources: Sequence["_File"]) -> tuple[dict[str, Any]
 
 def with_known_files(section: FolderDataset, results: Path) -> FolderDataset:
     """Fill in ``known_files``, given the data set's results. Its jobs get no other part of the settings."""
-    if section.known_files or not (section.use_unlabelled or section.untrimmed):
+    if section.known_files:
         return section
     return section.model_copy(update={"known_files": results / KNOWN_FILES})
 

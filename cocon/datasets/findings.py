@@ -234,7 +234,8 @@ def against_official(settings: Any, videos: Sequence[Video]) -> Iterator[Finding
         yield Finding(
             f"the lists have {len(videos):,} videos, but the published number is {official.videos:,}"
         )
-    for split, published in official.splits.items():
+    for split in sorted(official.splits.keys() & splits_of(videos)):
+        published = official.splits[split]
         counted = Counter((video.label, video.splits.get(split)) for video in videos)
         train_count = sum(counted[label, TRAIN] for label in labels)
         test_count = sum(counted[label, TEST] for label in labels)

@@ -77,6 +77,7 @@ class Video:
         stretch: which files of its observed views are stretched to its length.
         copy_of: in a manifest, the id of the first video whose file has the same content; empty for that one.
         found_in: for a video to predict, the folder that was given for it; empty for a file or a table.
+        grouped_by: the readings of its path by which CoCon has guessed its group; empty if it has not.
 
     Equality compares only the id, path, label, group, splits and span.
     """
@@ -98,6 +99,7 @@ class Video:
     stretch: Stretch = "alike"
     copy_of: str = ""
     found_in: str = ""
+    grouped_by: tuple[str, ...] = ()
 
     @property
     def path(self) -> Path:

@@ -3,6 +3,7 @@
 A new kind is a module with its ``SOURCE``, a line here, and a class in the schema.
 """
 
+import os
 from collections import Counter
 from collections.abc import Sequence
 from operator import attrgetter
@@ -18,7 +19,9 @@ from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import ConfigError, DatasetError
 from cocon.files.absent_videos import use_stand_ins
+from cocon.files.read_once import open_cache
 from cocon.registry.forms import CLIPS, code_or, form_named
+from cocon.shards.format import FileState
 from cocon.text.words import counted
 
 #: Each kind's description, or the module that has it as ``SOURCE``.
@@ -35,6 +38,8 @@ PUBLIC = ("ucf101", "hmdb51", "kinetics400")
 #: Up to this many shards may outnumber the videos, so that a large data set can be tried on a short list.
 FEW_SHARDS = 100
 _ID = attrgetter("id")
+#: A new project chooses these keys by its listing, which does not read them.
+_NOT_LISTED = {"recipe", "shards", "views", "published_models", "published_teachers", "model_views"}
 
 
 def source(kind: str) -> Source:
@@ -65,12 +70,21 @@ def check_published_classes(settings: Any) -> None:
 
 
 def listing_of(settings: Any) -> Listing:
-    """Return all lists of a data set, whatever its form. A faulty list raises DatasetError."""
-    make_listing = code_or(form_named(settings.form).listing, list_clips)
-    with reading_of(settings).applied():
-        if known_files := getattr(settings, "known_files", None):
-            use_stand_ins(stand_ins_of(settings, known_files.parent))
-        return make_listing(settings)
+    """Return all lists of a data set, whatever its form. A run makes those of a user's files once.
+
+    Raises:
+        DatasetError: a list is faulty.
+    """
+    table = getattr(settings, "table", None)
+    key = repr([os.getcwd(), settings.model_dump(exclude=_NOT_LISTED), table and FileState.on_disk(table)])
+    listings: dict[str, Listing] = open_cache() if settings.own else {}
+    if key not in listings:
+        make_listing = code_or(form_named(settings.form).listing, list_clips)
+        with reading_of(settings).applied():
+            if known_files := getattr(settings, "known_files", None):
+                use_stand_ins(stand_ins_of(settings, known_files.parent))
+            listings[key] = make_listing(settings)
+    return listings[key]
 
 
 def list_videos(settings: Any) -> list[Video]:

@@ -53,7 +53,7 @@ def _is_placed_by_time(result: StoredResult, camera: str, video: Video, file: Pa
 
 
 def _has_divided_groups(result: StoredResult) -> bool:
-    """Up to 0.20.0, names, scenes and re-encoded copies formed groups only in a new table of class folders.
+    """Up to 0.21.0, most ways of naming a person, an animal or a take formed no groups.
 
     Such a pretraining would be repeated in any case, since its clips differ. This says why, and asks first
     if it took long.
@@ -77,6 +77,6 @@ def _has_divided_groups(result: StoredResult) -> bool:
 
 
 CORRECTIONS = (
-    Correction("divided_groups", "clips that belong together were in different groups", _has_divided_groups),
+    Correction("divided_persons", "clips that belong together were in different groups", _has_divided_groups),
     Correction("misplaced_camera", "its second videos were paired or aligned wrongly", _has_misplaced_camera),
 )

@@ -17,7 +17,8 @@ from tests.datasets.cases import put
     ("keeps_encoders", "was_grouped", "was_divided", "is_touched"),
     [
         (False, True, False, False),
-        (False, False, False, True),
+        (False, False, False, False),
+        (False, False, True, True),
         (True, False, False, False),
         (True, False, True, True),
     ],
@@ -38,5 +39,5 @@ def test_only_a_pretraining_that_runs_again_is_touched(
     write_manifest(tmp_path / "results/mine/manifest.csv", former)
     result = StoredResult(config, "mine", "pretrain/cocon/log.jsonl", {}, "0.20.0")
     assert [correction.name for correction in CORRECTIONS if correction.touches(result)] == (
-        ["divided_groups"] if is_touched else []
+        ["divided_persons"] if is_touched else []
     )

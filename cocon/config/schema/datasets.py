@@ -55,6 +55,8 @@ MOST_MOTIFS = 99
 USUAL_MOTIFS = 12
 #: The ledger among the results of a data set; see cocon.datasets.known.
 KNOWN_FILES = "known_files.json"
+#: Matches the name of a reading of paths; see :mod:`cocon.own.split.names`.
+READING = r"^([^\W\d_]+#|(word|folder)[1-9]\d*|subfolder|beginning|same_take)$"
 VIDEOS_COME_FIRST = "where there are videos, they are the dataset, and tracks or sensors are its views"
 
 
@@ -484,6 +486,12 @@ class FolderDataset(OwnDataset):
         False,
         description="without a column split and without folds, a quarter of the groups is tested",
     )
+    group_by: tuple[Annotated[str, Field(pattern=READING)], ...] | None = Field(
+        None,
+        description="the parts of the paths that name a group: subject# (these letters and a number), word2 "
+        "(of the name, without classes), folder1 (that of the file), subfolder (that below the class), "
+        "beginning, same_take; null: all that leave each class a quarter to test; `--group-by` sets it",
+    )
     use_unlabelled: bool = Field(
         False,
         description="videos that the table does not list are trained on without a label, and a changed "
@@ -497,8 +505,8 @@ class FolderDataset(OwnDataset):
     )
     known_files: Place | None = Field(
         None,
-        description="where runs record the files of a dataset with `use_unlabelled` or `untrimmed`, so that "
-        "moved ones keep their paired files and splits; null: known_files.json among its results",
+        description="where runs record the files, so that known ones keep their groups, splits and paired "
+        "files; the table of files lies beside it, as .csv; null: known_files.json among its results",
     )
     untrimmed: bool = Field(
         False,

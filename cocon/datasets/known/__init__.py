@@ -1,6 +1,6 @@
 """What a project remembers about its files.
 
-A data set has one ``ledger``. It holds the ``notes``, which tell whether a video still has its content, and
-the ``files`` of the last run with what each was used for. ``recognition`` finds these again after a move.
-Jobs take the ``original_times`` from the ledger.
+Its ``table`` says what each is. The ``ledger`` holds the ``notes``, which tell whether a video still has its
+content, and the ``files`` of the last run with what each was used for. ``recognition`` finds these again
+after a move. Jobs take the ``original_times`` from the ledger.
 """

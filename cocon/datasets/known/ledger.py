@@ -14,6 +14,7 @@ from cocon.datasets.known.files import KnownFiles, training_digest
 from cocon.datasets.known.migrations import from_results, has_notes, read_former_ledger, remove_notes
 from cocon.datasets.known.notes import VideoNotes
 from cocon.datasets.manifest import Video
+from cocon.datasets.unlabelled import takes_any_table
 from cocon.errors import CoConError
 from cocon.files import write_text
 from cocon.files.text import UNREADABLE_JSON
@@ -97,7 +98,8 @@ def read_notes(results: Path) -> VideoNotes:
 
 def knows_its_files(settings: Dataset) -> TypeGuard[FolderDataset]:
     """Return whether runs note what the files of a data set are used for."""
-    return isinstance(settings, FolderDataset) and bool(settings.known_files) and settings.track_videos
+    is_tracked = isinstance(settings, FolderDataset) and bool(settings.known_files) and settings.track_videos
+    return is_tracked and takes_any_table(settings)
 
 
 def read_known_files(settings: Dataset) -> KnownFiles:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cocon.commands.arguments import warn_if_given
-from cocon.config.schema.datasets import MOST_MOTIFS
+from cocon.config.schema.datasets import MOST_MOTIFS, READING
 from cocon.errors import ConfigError
 from cocon.registry.views import VIEWS
 from cocon.text.repeated_options import AppendByKey
@@ -63,6 +64,16 @@ def videos_of(
     if not any(video.origin for video in videos):
         warn_if_given(args, "--column", "no table is given")
     return videos
+
+
+def readings(text: str) -> list[str]:
+    """Return the readings of paths in the value of ``--group-by``."""
+    names = [] if text == "none" else [name.strip().lower() for name in text.split(",")]
+    for name in names:
+        if not re.fullmatch(READING, name):
+            forms = "letters and # as in subject#, word1, folder1, subfolder, beginning, same_take"
+            raise argparse.ArgumentTypeError(f"'{name}' is none of: {forms}")
+    return names
 
 
 def motif_count(text: str) -> int:

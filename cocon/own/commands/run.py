@@ -17,7 +17,7 @@ from cocon.commands.run_targets import Targets, data_sets_of
 from cocon.config.schema import Config
 from cocon.config.schema.datasets import USUAL_MOTIFS
 from cocon.machine.preloader import preload_jobs
-from cocon.own.commands.arguments import add_columns, add_views, columns_of, motif_count, views_of
+from cocon.own.commands.arguments import add_columns, add_views, columns_of, motif_count, readings, views_of
 from cocon.own.commands.run_comparison import note_first_accuracy
 from cocon.own.commands.run_guide import Choices, guide_for
 from cocon.own.commands.run_outcome import say_outcome
@@ -36,6 +36,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         " it for lists of splits",
     )
     add_columns(parser)
+    about = "the parts of the paths that name a group, with commas, such as 'subject#', or none"
+    parser.add_argument("--group-by", type=readings, metavar="PARTS", help=about)
     add_views(parser, training=True)
     about = "what the time between annotated events is"
     parser.add_argument("--unmarked", choices=("auto", "background", "unknown"), help=about)
@@ -92,6 +94,7 @@ class _Folders(Targets):
             new_defaults=args.new_defaults,
             follow_folders=getattr(args, "follow_folders", False),
             model_views=getattr(args, "model_views", None),
+            group_by=getattr(args, "group_by", None),
         )
         return with_settings_of_targets(snakemake, options, choices, args.table or ())
 

@@ -57,7 +57,12 @@ def amended_choices(settings: Path, choices: Choices) -> Choices | None:
     as_json = TypeAdapter(Choices).dump_json  # in which a list equals a tuple
     if as_json(amended) == as_json(former):
         return None
-    return replace(amended, dry_run=choices.dry_run, model_views=choices.model_views)
+    return replace(
+        amended,
+        dry_run=choices.dry_run,
+        model_views=choices.model_views,
+        group_by=choices.group_by or amended.group_by,
+    )
 
 
 def _file(settings: Path) -> Path:

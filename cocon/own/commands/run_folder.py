@@ -23,6 +23,7 @@ from cocon.own.commands.run_guide import Choices, Guide, guide_for
 from cocon.own.commands.run_moved import folder_in, point_to, project_of
 from cocon.own.folder.known_clips import known_clips_file
 from cocon.own.setup.new_project import start_project, targets_of
+from cocon.own.split.account import readings_to_keep
 from cocon.registry.forms import all_forms, code_or
 from cocon.registry.published_models import view_name
 from cocon.text.terminal import say
@@ -84,6 +85,9 @@ def describe_folder(
         models = choices.published_models
         if not is_begun and models is not None and tuple(models) != config.datasets[name].published_models:
             keys["published_models"] = list(models)
+        section = _chosen_section(name, config, choices)
+        if section.group_by is None and (readings := readings_to_keep(listing_of(section).rows)):
+            keys["group_by"] = readings
         _keep(settings, name, keys)
         forget_draft(settings)
     return targets, [settings]
@@ -170,6 +174,7 @@ def _write_new(paths: Sequence[Path], name: str, folder: Path, choices: Choices,
         subjects=choices.subjects,
         views=choices.views,
         motifs=choices.motifs,
+        group_by=choices.group_by,
         download=not choices.dry_run,
     )
     if choices.dry_run and settings in paths:
@@ -261,6 +266,8 @@ def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
     follows = choices.follow_folders or (section.follow_folders and not takes_ours)
     if follows != section.follow_folders:
         keys["follow_folders"] = follows
+    if choices.group_by is not None and tuple(choices.group_by) != section.group_by:
+        keys["group_by"] = list(choices.group_by)
     if not takes_any_table(section):
         return keys
     if choices.table and not (section.table and section.table.resolve() == choices.table.resolve()):

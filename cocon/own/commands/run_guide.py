@@ -51,6 +51,7 @@ class Choices:
         new_defaults: whether a project that was begun without labels takes the time step that they need.
         follow_folders: whether the table that was written for the folder is to follow it from now on.
         model_views: the views that the model may use; empty: all; None: as the settings say.
+        group_by: the parts of the paths that name a group; None: as the settings say.
     """
 
     recipe: str | None = None
@@ -66,6 +67,7 @@ class Choices:
     new_defaults: bool = False
     follow_folders: bool = False
     model_views: Sequence[str] | None = None
+    group_by: Sequence[str] | None = None
 
 
 @dataclass(frozen=True)

@@ -5,14 +5,9 @@ It is a merge of three sides: the folders, the table, and the :mod:`known clips
 
 * A cell follows the folders, unless the user has edited it.
 * A moved clip keeps its split and its group, unless its new folder names others.
-* A :mod:`new clip <cocon.own.folder.new_clips>` gets a row. A deleted clip loses its row, and gets it back
-  if it returns.
+* A new clip gets a row. A deleted clip loses its row, and gets it back if it returns.
 * A layout that is undone gives its clips their labels, groups and held-out splits back.
-* Clips that are named after one recording get one group. If no clip is tested, all are split anew.
-* A :mod:`group <cocon.own.split.grouping>` that has come to lie on both sides goes to one, unless the folders
-  or the user have chosen the split of any of its clips.
-* Otherwise a test clip is trained on only after the user has moved it into a training folder, or edited its
-  split.
+* :mod:`cocon.own.split.steps` chooses the groups and splits that neither the folders nor the user have.
 
 Nothing is written here, so a dry run sees the same videos as a run.
 """
@@ -27,11 +22,10 @@ from pathlib import PurePosixPath
 from cocon.config.schema import Columns, Dataset, FolderDataset
 from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.label_sets import cell_of, labels_in
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
 from cocon.errors import DatasetError
-from cocon.files.videos import video_id
 from cocon.own.folder.class_names import ClassNames, Labelled, renamed_classes
-from cocon.own.folder.folder_table import clips_below
+from cocon.own.folder.folder_table import clips_below, is_split_by_folders
 from cocon.own.folder.known_clips import (
     KnownClip,
     KnownClips,
@@ -39,19 +33,15 @@ from cocon.own.folder.known_clips import (
     known_clips_file,
     read_known_clips,
 )
-from cocon.own.folder.levels import FolderLevels, Place, role_in_name
-from cocon.own.folder.new_clips import (
-    SplitClip,
-    groups_of_names,
-    groups_to_test,
-    named_group,
-    place_new_clips,
-)
+from cocon.own.folder.levels import FolderLevels, Place, places_of, role_in_name
+from cocon.own.folder.unlisted import NEARLY_ALL
 from cocon.own.labels.cells import manifest_cells
-from cocon.own.split.contents import Contents
-from cocon.own.split.grouping import find_groups, joined_groups, joining_files
-from cocon.own.tables.columns import EMPTY, Row, split_number
+from cocon.own.split.clips import Clip, Former
+from cocon.own.split.grouping import joining_files
+from cocon.own.split.steps import group_clips, in_given_split, split_clips
+from cocon.own.tables.columns import Row, split_number
 from cocon.own.tables.group_column import column_of_persons, without_padding
+from cocon.signals.recordings import recording_id
 from cocon.text.decoding import from_windows_1252
 from cocon.text.words import counted, listed, natural_key
 
@@ -66,12 +56,14 @@ class FollowedTable:
             user has deleted out of the training.
         known: what the next run needs to know.
         notices: sentences on where the table and the folders contradict each other, and on a changed split.
+        grouped_by: by the place of each row, how its group was guessed.
     """
 
     rows: list[Row]
     untrained: list[Row]
     known: KnownClips
     notices: list[str]
+    grouped_by: dict[str, tuple[str, ...]]
 
 
 @dataclass
@@ -85,6 +77,7 @@ class _Clip:
         rows: its row, or one for each of its ranges.
         split: the role that CoCon gives it today, whatever the user makes of that.
         group: likewise its group.
+        grouped_by: see :class:`KnownClip`.
         label_folder: the folder of a class that it was in when its rows got their labels.
         labels: see :class:`KnownClip`; they begin with the row as it was read.
     """
@@ -95,12 +88,14 @@ class _Clip:
     rows: list[Row]
     split: str = field(init=False)
     group: str = field(init=False)
+    grouped_by: tuple[str, ...] | None = field(init=False)
     label_folder: str = field(init=False)
     labels: tuple[tuple[str, str], ...] = field(init=False)
 
     def __post_init__(self) -> None:
         self.split = self.known.split
         self.group = self.known.group
+        self.grouped_by = self.known.grouped_by
         self.label_folder = self.known.place.label
         as_read = tuple((self.label_folder, cells["label"]) for _, cells in self.rows[:1])
         is_edited = self.known.labels[:1] != as_read
@@ -119,30 +114,22 @@ class _Clip:
         return {role_in(cells) for _, cells in self.rows}
 
     @property
-    def has_dealt_split(self) -> bool:
-        """Whether CoCon has chosen its role, and neither its folder nor the user."""
-        return self.place.role is None and self.roles == {self.split}
+    def cells(self) -> dict[str, str]:
+        """The cells of its first row."""
+        return self.rows[0][1]
 
-    @property
-    def has_kept_group(self) -> bool:
-        """Whether its folder and its row name the group that CoCon had given it."""
-        groups = {cells.get("group", self.group) for _, cells in self.rows}
-        return self.place.group == self.known.place.group and groups == {self.known.group}
-
-    def take_side(self, side: str) -> None:
-        """Give it the role of its group. Without a label it cannot be tested."""
-        has_label = all(cells["label"] for _, cells in self.rows)
-        self.split = side if has_label or side != TEST else UNUSED
+    def take(self, video: Video, clip: Clip) -> None:
+        """Write what CoCon has chosen into the cells that were left to it, given the ``clip`` that it was."""
+        role = video.splits.get("1", self.split) if clip.role is None or not clip.former else self.split
+        group = self.group if clip.has_group else video.group
         for _, cells in self.rows:
-            cells["split"] = self.split
-
-    def as_split_clip(self) -> SplitClip:
-        if not self.rows:
-            role = TEST if self.known.is_tested else UNUSED
-            return SplitClip(self.file, self.place, "", role, self.group)
-        _, cells = self.rows[0]
-        group = cells.get("group") or self.group
-        return SplitClip(self.file, self.place, cells["label"], role_in(cells), group, group != self.group)
+            if cells.get("group") == self.group:
+                cells["group"] = group
+            if role != self.split and "split" in cells:
+                cells["split"] = role
+        self.group = group
+        self.split = role
+        self.grouped_by = video.grouped_by
 
 
 def is_followed(settings: Dataset) -> bool:
@@ -185,9 +172,7 @@ def follow_folders(
         merge.clip_of(file, place, recognised.get(file.video))
         for file, place in zip(files, places, strict=True)
     ]
-    has_first_classes = levels.has_classes and not known.levels.has_classes
-    lacks_scenes = not (known.has_scenes or levels.has_classes)
-    merge.update(clips, recognised, gone, has_first_classes=has_first_classes, lacks_scenes=lacks_scenes)
+    merge.update(clips, recognised, lacks_scenes=not (known.has_scenes or levels.has_classes))
 
     merged = [row for clip in clips for row in clip.rows]
     merged += [row for unknown in rows_by_path.values() for row in unknown]  # the listing reports these
@@ -200,7 +185,9 @@ def follow_folders(
         if (clip.known.is_tested or clip.known.is_left_out) and not clip.rows
     ]
     remembered = (*map(_remembered, clips), *gone)
-    return FollowedTable(merged, untrained, KnownClips(levels, remembered, has_scenes=True), merge.notices)
+    grouped_by = {where: clip.grouped_by or () for clip in clips for where, _ in clip.rows}
+    today = KnownClips(levels, remembered, has_scenes=True)
+    return FollowedTable(merged, untrained, today, merge.notices, grouped_by)
 
 
 def _decoded(rows: Sequence[Row], paths: Sequence[str]) -> Sequence[Row]:
@@ -212,17 +199,6 @@ def _decoded(rows: Sequence[Row], paths: Sequence[str]) -> Sequence[Row]:
     return [
         (where, {column: from_windows_1252(cell) for column, cell in cells.items()}) for where, cells in rows
     ]
-
-
-def places_of(levels: FolderLevels, videos: Sequence[PurePosixPath]) -> list[Place]:
-    """Return what the folders say about videos. As in a new table, a class needs a clip to learn from."""
-    places = levels.places(videos)
-    classes = {place.label for place in places if place.role in (TRAIN, None)} - EMPTY - {""}
-    return [place if place.label in classes else _without_label(place) for place in places]
-
-
-def _without_label(place: Place) -> Place:
-    return Place("", UNUSED if place.role == TEST else place.role, place.group)
 
 
 def role_in(cells: Mapping[str, str]) -> str:
@@ -331,7 +307,8 @@ class _Merge:
         rows = [] if file.video in self._former_paths else self._rows_by_path.pop(file.video, [])
         if known is None:
             cells = rows[0][1] if rows else {}
-            return _Clip(file, place, KnownClip(file, place, role_in(cells), cells.get("group", "")), rows)
+            as_written = KnownClip(file, place, role_in(cells), cells.get("group", ""), grouped_by=())
+            return _Clip(file, place, as_written, rows)
         former_rows, known = self._take_rows(known)
         rows = rows or former_rows
         if known.is_gone and not rows:
@@ -343,31 +320,16 @@ class _Merge:
             cells["video"] = file.video
         return _Clip(file, place, known, rows)
 
-    def update(
-        self,
-        clips: Sequence[_Clip],
-        recognised: Mapping[str, KnownClip],
-        gone: Sequence[KnownClip],
-        *,
-        has_first_classes: bool,
-        lacks_scenes: bool,
-    ) -> None:
+    def update(self, clips: Sequence[_Clip], recognised: Collection[str], *, lacks_scenes: bool) -> None:
         """Bring the rows of the known clips up to date, and give the new clips theirs.
 
         Args:
             clips: all files of the folder.
-            recognised: the known clips among them, by path.
-            gone: the clips that have no file.
-            has_first_classes: whether the folders had no classes before. The clips that get their first
-                label from them are then split like new ones.
+            recognised: the paths of the known clips among them.
             lacks_scenes: whether the table has no classes, and its clips have never been grouped by scenes.
         """
         known = [clip for clip in clips if clip.file.video in recognised]
-        new = [clip for clip in clips if clip.file.video not in recognised and not clip.rows]
-        if has_first_classes:
-            new += [clip for clip in known if clip.place.label and _is_untouched(clip)]
-        if lacks_scenes:
-            new += [clip for clip in known if clip.roles == {TRAIN} and _is_untouched(clip)]
+        new = {clip.file.video for clip in clips if clip.file.video not in recognised and not clip.rows}
         classes = {clip.place.label for clip in clips}
         _undo_merged_classes(known, classes)
         if self._of_label_sets:
@@ -375,28 +337,13 @@ class _Merge:
         names = ClassNames.of(
             [_labelled(clip, cells) for clip in known for _, cells in clip.rows[:1]], classes
         )
-        stayed = (clip for clip in known if clip.place.group == clip.known.place.group)
-        groups_by_name = groups_of_names(clip.as_split_clip() for clip in stayed)
-        renamed_parts = _renamed_parts_of_groups(known)
         for clip in known:
             self._update_label(clip, names)
             self._update_split(clip)
-            if (clip.known.place.group, clip.place.group) not in renamed_parts:
-                self._update_group(clip, named_group(clip.place, groups_by_name), classes)
-
-        if self._has_one_split and not has_first_classes and _have_no_test(known, gone):
-            new += [clip for clip in known if clip.rows]
-        new_paths = {clip.file.video for clip in new}
-        settled = [clip.as_split_clip() for clip in clips if clip.file.video not in new_paths]
-        new.sort(key=lambda clip: natural_key(clip.file.video))
-        unplaced = [SplitClip(clip.file, clip.place, names.of_folder(clip.place.label)) for clip in new]
-        absent = [_as_absent(clip) for clip in gone]
-        placed = place_new_clips(self._settings, unplaced, settled, absent) if new else []
-        for clip, assigned in zip(new, placed, strict=True):
-            self._assign(clip, assigned)
-        self._join_recordings([clip for clip in clips if clip.rows])
-        if self._has_one_split:
-            self._unite_groups([clip for clip in clips if clip.rows], new_paths)
+        for clip in (clip for clip in clips if clip.file.video in new):
+            cells = self.cells_of(clip.file, names.of_folder(clip.place.label), clip.split, clip.group)
+            clip.rows = [self._new_row(clip.file, cells)]
+        self._choose([clip for clip in clips if clip.rows], new, lacks_scenes=lacks_scenes)
 
     def _update_label(self, clip: _Clip, names: ClassNames) -> None:
         former_folder = clip.label_folder
@@ -429,123 +376,89 @@ class _Merge:
                 self._notice_edit(clip, "split", cells["split"])
         clip.split = role
 
-    def _update_group(self, clip: _Clip, group: str, classes: Collection[str]) -> None:
-        """Give a clip that has moved the ``group`` that its new path names, or the one that it had there."""
-        has_moved = clip.file.video != clip.known.file.video
-        if not has_moved or clip.place.group == clip.known.place.group or "group" not in self._columns:
-            return
-        if clip.last_time_here:
-            group = clip.last_time_here.group
-        elif not clip.place.group and clip.known.place.group in classes:  # a class was taken for a group
-            group = video_id(PurePosixPath(clip.file.video), self._folder / clip.file.video)
-        elif not clip.place.group:
-            return
-        for _, cells in clip.rows:
-            if cells["group"] == clip.known.group:
-                cells["group"] = group
-            elif cells["group"] != group:
-                self._notice_edit(clip, "group", cells["group"])
-        clip.group = group
-
     def _notice_edit(self, clip: _Clip, column: str, cell: str) -> None:
         self.notices.append(
             f"{clip.file.video} keeps the {column} '{cell}' that you have written into {self._table}, "
             "although its folder says otherwise"
         )
 
-    def _join_recordings(self, clips: Sequence[_Clip]) -> None:
-        """Give one group to the clips of each recording, in the cells that the user has not edited."""
-        if any(clip.place.role == TEST for clip in clips):
-            return
-        settled = [clip.as_split_clip().as_clip(self._folder, is_settled=True) for clip in clips]
-        groups = find_groups(settled, Contents(self._settings, [clip.video for clip in settled]))
-        for clip, before, group in zip(clips, settled, groups, strict=True):
-            if group != before.video.group:
-                for _, cells in clip.rows:
-                    if cells.get("group") == clip.group:
-                        cells["group"] = group
-                clip.group = group
+    def _choose(self, clips: Sequence[_Clip], new: Collection[str], *, lacks_scenes: bool) -> None:
+        """Fill in the groups and roles that are left to CoCon, given the paths of the ``new`` clips."""
+        persons = column_of_persons(self._columns)
+        if persons and len({clip.cells[persons] for clip in clips} - {""}) < 2:
+            persons = ""
+        classes = {clip.place.label for clip in clips}
+        has_test = any(TEST in clip.roles for clip in clips)
+        listed_clips = []
+        for clip in clips:
+            former = None if clip.file.video in new else self._former(clip, classes, has_test=has_test)
+            if former and lacks_scenes:
+                former = former._replace(group="")
+            listed_clips.append(self._as_clip(clip, persons, former))
 
-    def _unite_groups(self, clips: Sequence[_Clip], new_paths: Collection[str]) -> None:
-        """Give one side to each group that only CoCon's own split divides."""
-        if not any(clip.place.role is None and clip.split == TEST for clip in clips):
-            return
-        members: dict[str, list[_Clip]] = defaultdict(list)
-        for clip, group in zip(clips, self._joined_groups(clips), strict=True):
-            if clip.roles != {UNUSED}:
-                members[group].append(clip)
-        divided = {
-            group: in_group
-            for group, in_group in members.items()
-            if {TRAIN, TEST} <= {clip.split for clip in in_group}
-            and all(clip.has_dealt_split for clip in in_group)
-        }
-        if not divided:
-            return
-        sides = {group: _side_of(in_group, new_paths) for group, in_group in divided.items()}
-        settled: list[SplitClip] = []
-        undecided: list[SplitClip] = []
-        for group, in_group in members.items():
-            for member in map(_Clip.as_split_clip, in_group):
-                if side := sides.get(group, member.role):
-                    settled.append(replace(member, role=side))
-                else:
-                    undecided.append(replace(member, role=TRAIN, group=group))
-        mostly_tested = {
-            group
-            for group, in_group in divided.items()
-            if 2 * sum(clip.split == TEST for clip in in_group) > len(in_group)
-        }
-        tested = groups_to_test(undecided, undecided, settled, mostly_tested)
+        several = bool(self._of_label_sets)
+        labelled = sum(bool(clip.cells["label"]) for clip in clips)
+        if is_split_by_folders(
+            [Clip(one.video, role=clip.place.role) for one, clip in zip(listed_clips, clips, strict=True)]
+        ):
+            videos = in_given_split(listed_clips)
+        elif self._has_one_split and (has_test or any(classes) or labelled >= NEARLY_ALL * len(clips)):
+            videos = split_clips(self._settings, listed_clips, several=several)
+        else:
+            videos = group_clips(self._settings, listed_clips, several=several)
         moved = []
-        for group, in_group in divided.items():
-            side = sides[group] or (TEST if group in tested else TRAIN)
-            for clip in (clip for clip in in_group if clip.split != side):
-                clip.take_side(side)
-                if clip.file.video not in new_paths:
-                    moved.append(clip.file.video)
+        for clip, video, listed_clip in zip(clips, videos, listed_clips, strict=True):
+            former_role = clip.split
+            clip.take(video, listed_clip)
+            if listed_clip.former and {former_role, clip.split} == {TRAIN, TEST}:
+                moved.append(video)
         if moved:
-            self.notices.append(
-                f"the split of {self._table} follows the groups, and changes for "
-                f"{counted(len(moved), 'clip')}: {listed(moved, 3)}{self._copies_of(moved, clips)}"
-            )
+            self._notice_split(moved, videos)
 
-    def _copies_of(self, moved: Collection[str], clips: Sequence[_Clip]) -> str:
-        """Return a clause on the files that tie some clips to other groups, or "" if there are none."""
-        videos = [clip.as_split_clip().as_clip(self._folder, is_settled=True).video for clip in clips]
-        groups = {video.group for video in videos if video.id in moved}
+    def _former(self, clip: _Clip, classes: set[str], *, has_test: bool) -> Former:
+        """Return a clip as the last run had it, given the folders of today's ``classes``."""
+        was_class = not clip.place.group and clip.known.place.group in classes - {""}
+        path = clip.known.file.video
+        group = "" if was_class else clip.group
+        if clip.last_time_here:
+            path = clip.file.video
+            group = clip.last_time_here.group
+        has_label = bool(clip.cells["label"]) and bool(has_test or clip.known.place.label)
+        role = None if clip.split == UNUSED and clip.known.place.role == UNUSED else clip.split
+        return Former(self._id(path), group, role, has_label, clip.grouped_by)
+
+    def _as_clip(self, clip: _Clip, persons: str, former: Former | None) -> Clip:
+        """Return a clip with what the user has written, given the column of ``persons``, if there is one."""
+        cells = clip.cells
+        name = self._id(clip.file.video)
+        is_edited = cells.get("group", "") not in ("", clip.group)
+        person = without_padding(cells[persons]) if persons else ""
+        group = cells["group"] if is_edited else person
+        role = clip.place.role
+        is_left_out = clip.split == UNUSED and bool(cells["label"]) and bool(former and former.has_label)
+        if former and (
+            role is not None or clip.roles != {clip.split} or is_left_out or clip.split == VALIDATION
+        ):
+            role = role_in(cells)
+        video = Video(name, os.path.join(self._folder, clip.file.video), cells["label"], group or name, {})
+        return Clip(video, bool(group), clip.place.group, role, former)
+
+    def _id(self, path: str) -> str:
+        return recording_id(PurePosixPath(path), self._folder / path)
+
+    def _notice_split(self, moved: Sequence[Video], videos: Sequence[Video]) -> None:
+        """Name the clips that change sides, and the files that tie them to other groups."""
+        groups = {video.group for video in moved}
         pairs = [
             f"{a.id} = {b.id}"
             for a, b in joining_files(self._settings, videos)
             if a.group != b.group and {a.group, b.group} & groups
         ]
-        return f"; copies or shared files join groups: {listed(pairs, 3, quoted=False)}" if pairs else ""
-
-    def _joined_groups(self, clips: Sequence[_Clip]) -> list[str]:
-        """Return the group of each clip. Its folder counts unless the user has written another."""
-        persons = column_of_persons(self._columns)
-        if persons and len({clip.rows[0][1][persons] for clip in clips} - {""}) < 2:
-            persons = ""
-        videos = []
-        names = []
-        for clip in clips:
-            _, cells = clip.rows[0]
-            path = clip.file.video
-            group = cells.get("group") or clip.group
-            videos.append(Video(path, os.path.join(self._folder, path), cells["label"], group or path, {}))
-            own_names = {"folder": clip.place.group if group == clip.group else ""}
-            own_names["person"] = without_padding(cells[persons]) if persons else ""
-            names.append([(kind, name) for kind, name in own_names.items() if name])
-        return joined_groups(videos, Contents(self._settings, videos), names)
-
-    def _assign(self, clip: _Clip, assigned: SplitClip) -> None:
-        """Write the label, the split and the group of a new clip into its row."""
-        cells = self.cells_of(clip.file, assigned.label, assigned.role, assigned.group)
-        clip.rows = clip.rows or [self._new_row(clip.file, cells)]
-        for _, row in clip.rows:
-            row.update({column: cells[column] for column in ("split", "group") if column in cells})
-        clip.split = assigned.role
-        clip.group = assigned.group
+        copies = f"; copies or shared files join groups: {listed(pairs, 3, quoted=False)}" if pairs else ""
+        self.notices.append(
+            f"the split of {self._table} follows the groups, and changes for {counted(len(moved), 'clip')}: "
+            f"{listed((video.id for video in moved), 3)}{copies}"
+        )
 
     def cells_of(self, file: SeenFile, label: str, role: str, group: str) -> dict[str, str]:
         """Return a row for the table's columns. In several splits of the user's, a new clip is trained on."""
@@ -557,36 +470,6 @@ class _Merge:
 
     def _new_row(self, file: SeenFile, cells: dict[str, str]) -> Row:
         return f"{self._table}, the new row of {file.video}", cells
-
-
-def _have_no_test(clips: Sequence[_Clip], gone: Sequence[KnownClip]) -> bool:
-    """Return whether CoCon's own groups have left the classes no test, so that all may be chosen again."""
-    if len({clip.place.label for clip in clips} - {""}) < 2 or any(clip.is_tested for clip in gone):
-        return False
-    return all(clip.roles == {TRAIN} and clip.has_dealt_split and clip.has_kept_group for clip in clips)
-
-
-def _side_of(clips: Sequence[_Clip], new_paths: Collection[str]) -> str:
-    """Return the role on which the labelled clips that were in a group first agree, or "" if they do not."""
-    known = [clip for clip in clips if clip.file.video not in new_paths and clip.as_split_clip().label]
-    roles = {clip.split for clip in known if clip.has_kept_group} or {clip.split for clip in known}
-    return roles.pop() if len(roles) == 1 else ""
-
-
-def _renamed_parts_of_groups(clips: Sequence[_Clip]) -> set[tuple[str, str]]:
-    """Return the former and the new name of each renamed folder that shares its group with other folders.
-
-    Such folders have been found to show one scene, which a new name does not change.
-    """
-    new_names: dict[str, set[str]] = defaultdict(set)
-    folders_by_group: dict[str, set[str]] = defaultdict(set)
-    for clip in clips:
-        if clip.known.place.group:
-            new_names[clip.known.place.group].add(clip.place.group)
-            folders_by_group[clip.known.group].add(clip.known.place.group)
-    parts = {name for names in folders_by_group.values() if len(names) > 1 for name in names}
-    renamed = [name for name in parts if len(new_names[name]) == 1]
-    return {(name, new_name) for name in renamed for new_name in new_names[name] if new_name not in new_names}
 
 
 def _undo_merged_classes(clips: Sequence[_Clip], classes: Collection[str]) -> None:
@@ -617,23 +500,11 @@ def _labelled(clip: _Clip, cells: Mapping[str, str]) -> Labelled:
     return Labelled(clip.label_folder, clip.place.label, cells["label"])
 
 
-def _is_untouched(clip: _Clip) -> bool:
-    """Return whether a clip has a row without a label, in which the user has edited nothing."""
-    ours = ("", clip.known.split, clip.known.group)
-    rows = {(cells["label"], role_in(cells), cells.get("group", clip.known.group)) for _, cells in clip.rows}
-    return rows == {ours}
-
-
-def _as_absent(clip: KnownClip) -> SplitClip:
-    rows = [("", cells) for cells in clip.last_rows]
-    return _Clip(clip.file, clip.place, clip, rows).as_split_clip()
-
-
 def _remembered(clip: _Clip) -> KnownClip:
     """Return what the next run will know about a file of the folder."""
     by_path = {location.video: location for location in clip.known.locations}
     earlier = tuple(location for path, location in by_path.items() if path != clip.file.video)
-    role = clip.as_split_clip().role
+    role = role_in(clip.cells) if clip.rows else TEST if clip.known.is_tested else UNUSED
     as_written = [(clip.place.label, cells["label"]) for _, cells in clip.rows[:1]]
     labels = tuple(dict.fromkeys([*as_written, *clip.labels]))
     return KnownClip(
@@ -645,4 +516,5 @@ def _remembered(clip: _Clip) -> KnownClip:
         earlier=earlier,
         is_left_out=role == UNUSED if clip.rows else clip.known.is_left_out,
         labels=labels if len(labels) > 1 else (),
+        grouped_by=clip.grouped_by,
     )

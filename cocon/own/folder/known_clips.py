@@ -48,6 +48,7 @@ class KnownClip:
         is_left_out: whether its last row said that it is not used.
         labels: the folders of classes that it has had since the user's last edit, each with the label in its
             row, the latest first. They undo a layout that has merged classes.
+        grouped_by: see :class:`~cocon.datasets.manifest.Video`; None if no run has noted that.
     """
 
     file: SeenFile
@@ -60,6 +61,7 @@ class KnownClip:
     last_rows: tuple[Cells, ...] = ()
     is_left_out: bool = False
     labels: tuple[tuple[str, str], ...] = ()
+    grouped_by: tuple[str, ...] | None = None
 
     @property
     def locations(self) -> tuple[PreviousLocation, ...]:

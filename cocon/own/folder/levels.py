@@ -7,10 +7,13 @@ from pathlib import PurePosixPath
 from typing import NamedTuple, Self
 
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, role_of
+from cocon.own.tables.columns import EMPTY
 from cocon.text.words import look_alike
 
 #: Matches the group in a name like UCF101's v_Biking_g05_c02.
 _GROUP = re.compile(r"(?:^|_)(g\d+)(?=_|$)")
+#: Exporters put the clips that have no class into a folder of such a name, as FiftyOne's _unlabeled.
+_WITHOUT_CLASS = ("unlabeled", "unlabelled", "unannotated", "nolabel", "nolabels")
 #: Matches the words of a name such as ``01_myTrainClips``.
 _WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[^\W\d_A-Z]+")
 
@@ -62,7 +65,7 @@ class FolderLevels:
         only_held_out = split_level is None and _has_only_held_out_folder(folders)
         levels = cls(outermost, 0 if only_held_out else split_level, only_held_out)
 
-        folders, roles = levels._without_splits(folders)
+        folders, roles = levels.without_splits(folders)
         # A test folder may lack the levels of the others.
         folders = [parts for parts, role in zip(folders, roles, strict=True) if role in (TRAIN, None)]
         above_classes = _common_levels(folders)
@@ -77,11 +80,12 @@ class FolderLevels:
     def places(self, videos: Sequence[PurePosixPath]) -> list[Place]:
         """Return what the paths say about all videos of a folder, which may have changed since :meth:`of`."""
         folders = [_below(self.outermost, video.parts[:-1]) for video in videos]
-        folders, roles = self._without_splits(folders)
+        folders, roles = self.without_splits(folders)
         places = []
         for video, parts, role in zip(videos, folders, roles, strict=True):
             parts = _below(self.above_classes, parts)
-            label = parts[0] if parts and self.has_classes else ""
+            has_class = parts and self.has_classes and look_alike(parts[0]) not in _WITHOUT_CLASS
+            label = parts[0] if has_class else ""
             subfolders = _below(self.above_groups, parts[1:])
             places.append(Place(label, role, subfolders[0] if subfolders else group_in_name(video)))
         if self.split_level is None:
@@ -90,7 +94,7 @@ class FolderLevels:
             places = _without_unlabelled_folders(places)
         return _with_test_videos(places, may_hold_out=self.has_classes)
 
-    def _without_splits(self, folders: Sequence[Folders]) -> tuple[list[Folders], list[str | None]]:
+    def without_splits(self, folders: Sequence[Folders]) -> tuple[list[Folders], list[str | None]]:
         """Take out the level of the splits. Return the other folders, and the role of each video."""
         level = self.split_level
         if level is None:
@@ -107,6 +111,18 @@ class FolderLevels:
                 remaining.append(parts[:level] + parts[level + 1 :])
                 roles.append(role or UNUSED)
         return remaining, roles
+
+
+def places_of(levels: FolderLevels, videos: Sequence[PurePosixPath]) -> list[Place]:
+    """Return what the folders say about videos. A class needs a clip to learn from."""
+    places = levels.places(videos)
+    # The reader of a table would take some names for empty cells.
+    classes = {place.label for place in places if place.role in (TRAIN, None)} - EMPTY - {""}
+    return [place if place.label in classes else _without_label(place) for place in places]
+
+
+def _without_label(place: Place) -> Place:
+    return Place("", UNUSED if place.role == TEST else place.role, place.group)
 
 
 def role_in_name(name: str) -> str | None:
@@ -136,6 +152,21 @@ def groups_in_paths(videos: Sequence[PurePosixPath], labels: Iterable[str]) -> l
         place.group if look_alike(place.label) in classes else group_in_name(video)
         for video, place in zip(videos, places, strict=True)
     ]
+
+
+def roles_in_paths(videos: Sequence[PurePosixPath], labels: Sequence[str]) -> list[str | None]:
+    """Return the role that each video's folders give it, where the labels come from a table.
+
+    If the folders leave no labelled video to test, the training videos get None: a quarter is then held out.
+    """
+    levels = FolderLevels.of(videos)
+    _, roles = levels.without_splits([_below(levels.outermost, video.parts[:-1]) for video in videos])
+    classes = set(map(look_alike, labels))
+    folders = {folder for video in videos for folder in video.parts[:-1]}
+    if any(role_in_name(folder) and look_alike(folder) in classes for folder in folders):
+        return [None] * len(videos)
+    places = _without_unlabelled_folders(list(map(Place, labels, roles)))
+    return [place.role for place in _with_test_videos(places, may_hold_out=True)]
 
 
 def _name_at(level: int, parts: Folders) -> str:

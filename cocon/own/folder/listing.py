@@ -8,32 +8,34 @@ folders say what a video shows.
 import contextlib
 import logging
 import os
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.label_sets import class_named
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
 from cocon.datasets.pairing import pair_files
 from cocon.datasets.unlabelled import uses_unlabelled
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, videos_below
-from cocon.own.folder.folder_table import clips_in_paths, table_from_folder
+from cocon.own.folder.folder_table import clips_in_folder, is_split_by_folders
 from cocon.own.folder.following import FollowedTable, follow_folders, is_followed
-from cocon.own.folder.levels import groups_in_paths
+from cocon.own.folder.levels import FolderLevels, groups_in_paths, roles_in_paths
 from cocon.own.folder.paths import path_below, place_of
-from cocon.own.folder.unlisted import with_unlabelled
+from cocon.own.folder.unlisted import NEARLY_ALL, with_unlabelled
+from cocon.own.known.file_table import with_last_run
 from cocon.own.labels.files import completed_names, has_file
 from cocon.own.labels.for_training import TrainingReader
 from cocon.own.labels.observers import observer_column
 from cocon.own.labels.rows import check_one_label, merge_repeated, spell_alike
 from cocon.own.labels.table import need_videos_and_labels
 from cocon.own.partners.cameras import without_other_media
-from cocon.own.split.contents import Contents
+from cocon.own.split.clips import Clip
 from cocon.own.split.folds import UNASSIGNED
-from cocon.own.split.grouping import Clip, Known
-from cocon.own.split.steps import deal_as_configured, grouped_videos, split_clips
+from cocon.own.split.steps import group_clips, in_given_split, split_clips
 from cocon.own.tables.columns import (
     COLUMNS,
     OF_THE_PAGE,
@@ -67,51 +69,137 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     """
     if not settings.videos.is_dir() and not is_absent(settings.videos):
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
-    columns, rows, ranges = (
-        in_table(settings, settings.table) if settings.table else _rows_from_folders(settings)
-    )
-    if settings.table:
-        rows = _naming_files(settings, rows)
+    if not settings.table:
+        return _from_folders(settings)
+    columns, rows, ranges = in_table(settings, settings.table)
+    rows = _naming_files(settings, rows)
+    grouped_by = {}
     if is_followed(settings):
         followed = _followed(settings, columns, rows)
         rows = [*followed.rows, *followed.untrained]
-    rows = TrainingReader.of_dataset(settings).of_rows(
-        settings.table or settings.videos, columns, rows, ranges
-    )
-    if settings.table and settings.use_unlabelled:
-        columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
+        grouped_by = followed.grouped_by
+    rows = TrainingReader.of_dataset(settings).of_rows(settings.table, columns, rows, ranges)
     split_columns = columns_of_splits(settings, columns)
-    spell_alike(rows, "group", settings.table or settings.videos)
+    left_to_us = _rows_without_split(settings, columns, rows)
+    if settings.use_unlabelled:
+        columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
+    spell_alike(rows, "group", settings.table)
     videos = [video_of(settings, row, where, split_columns) for where, row in rows]
     if ranges:
         videos = with_ranges(videos, [row for _, row in rows], ranges)
     if settings.is_multi_label:
         videos = merge_repeated(videos)
-    elif settings.table:
+    else:
         check_one_label(videos, literal=settings.literal_labels)
     is_split = split_columns["1"] in columns and not settings.folds
-    if is_split and not _awaits_groups(settings, columns, videos):
-        return videos
+    if is_split and is_followed(settings):
+        return [replace(video, grouped_by=grouped_by.get(video.origin, ())) for video in videos]
     with_group = {where for where, row in rows if "group" in columns and row.get("group")}
-    clips = _as_clips(settings, videos, with_group)
-    if not is_split:
-        return split_clips(settings, clips, partial(deal_as_configured, settings))
-    grouped = grouped_videos(settings, clips, Contents(settings, videos))
-    return _with_whole_recordings(settings, clips, grouped)
+    if settings.folds:
+        return _split(settings, _as_clips(videos, with_group))
+    if left_to_us is None:
+        return (
+            _in_rounds(settings, videos, with_group)
+            if PROJECT in columns or not _has_test(videos)
+            else videos
+        )
+    is_open = [video.origin in left_to_us or video.origin == str(video.path) for video in videos]
+    clips = _with_roles_of_folders(_as_clips(videos, with_group), is_open)
+    if is_split_by_folders(clips):
+        return in_given_split(clips)
+    is_mostly_labelled = sum(bool(video.label) for video in videos) >= NEARLY_ALL * len(videos)
+    if not is_split or (settings.auto_split and is_mostly_labelled):
+        return _split(settings, clips)
+    videos = [
+        clip.video if clip.role is None else replace(clip.video, splits={"1": clip.role}) for clip in clips
+    ]
+    return _in_rounds(settings, videos, with_group)
 
 
-def _awaits_groups(settings: FolderDataset, columns: Sequence[str], videos: Sequence[Video]) -> bool:
-    """Return whether the test clips of a table with a split are drawn by CoCon, in rounds of labelling."""
-    has_test = any(TEST in video.splits.values() for video in videos)
-    return uses_unlabelled(settings) and not is_followed(settings) and (PROJECT in columns or not has_test)
+def _from_folders(settings: FolderDataset) -> list[Video]:
+    """List a data set that has no table."""
+    left_out: list[Path] = []
+    clips = clips_in_folder(settings.videos, left_out=left_out)
+    is_split = is_split_by_folders(clips)
+    if settings.folds and is_split:
+        raise DatasetError(
+            f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",
+            "leave out the folds, or write a table",
+        )
+    classes = len({clip.video.label for clip in clips} - {""})
+    reading = f"{settings.videos}: {len(clips):,} videos; {classes:,} folders are classes"
+    log.info("; ".join(filter(None, [reading, left_out_in_words(left_out)])))
+    rows = [(str(clip.video.path), {"label": clip.video.label}) for clip in clips]
+    rows = TrainingReader.of_dataset(settings).of_rows(settings.videos, ["video", "label"], rows, None)
+    for clip, (where, row) in zip(clips, rows, strict=True):
+        clip.video.label = row["label"]
+        clip.video.origin = where
+        clip.video.splits = {"1": UNASSIGNED}
+    return in_given_split(clips) if is_split else _split(settings, clips)
 
 
-def _as_clips(settings: FolderDataset, videos: Sequence[Video], with_group: Collection[str]) -> list[Clip]:
-    """Return what the table says about the groups or else the paths, given the rows that have a group."""
-    if with_group:
-        return [Clip(video, Known.GIVEN if video.origin in with_group else Known.NOTHING) for video in videos]
-    paths = [PurePosixPath(video.path.as_posix()) for video in videos]
-    return clips_in_paths(settings, videos, groups_in_paths(paths, (video.label for video in videos)))
+def _split(settings: FolderDataset, clips: Sequence[Clip]) -> list[Video]:
+    return split_clips(settings, with_last_run(settings, clips), several=settings.is_multi_label)
+
+
+def _rows_without_split(
+    settings: FolderDataset, columns: Sequence[str], rows: Sequence[Row]
+) -> set[str] | None:
+    """Return the places of the rows that name no role, or None if the table has a split of its own."""
+    cells = {row.get("split", "") for _, row in rows} - {""}
+    if (
+        PROJECT in columns
+        or any(map(split_number, columns))
+        or any(role_of(cell) != UNUSED for cell in cells)
+    ):
+        return None
+    return {where for where, row in rows if not row.get("split")}
+
+
+def _as_clips(videos: Sequence[Video], with_group: Collection[str]) -> list[Clip]:
+    """Return some videos with what their paths say of groups, given the places of the rows that have one."""
+    subfolders = groups_in_paths(_paths(videos), (video.label for video in videos))
+    pairs = zip(videos, subfolders, strict=True)
+    return [Clip(video, video.origin in with_group, subfolder) for video, subfolder in pairs]
+
+
+def _paths(videos: Iterable[Video]) -> list[PurePosixPath]:
+    return [PurePosixPath(video.path.as_posix()) for video in videos]
+
+
+def _with_roles_of_folders(clips: Sequence[Clip], is_open: Sequence[bool]) -> list[Clip]:
+    """Give the clips whose role ``is_open`` that of their folder, if any. A test clip gets its class too."""
+    paths = _paths(clip.video for clip in clips)
+    classes = {clip.video.label for clip in clips} - {""}
+    labels = [
+        clip.video.label or (place.role in (TEST, VALIDATION) and class_named(place.label, classes)) or ""
+        for clip, place in zip(clips, FolderLevels.of(paths).places(paths), strict=True)
+    ]
+    return [
+        clip._replace(video=replace(clip.video, label=label), role=role)
+        if is_own
+        else clip._replace(role=UNUSED)
+        for clip, label, role, is_own in zip(
+            clips, labels, roles_in_paths(paths, labels), is_open, strict=True
+        )
+    ]
+
+
+def _has_test(videos: Sequence[Video]) -> bool:
+    return any(TEST in video.splits.values() for video in videos)
+
+
+def _in_rounds(settings: FolderDataset, videos: list[Video], with_group: Collection[str]) -> list[Video]:
+    """Return the videos with their groups, if their test clips are drawn by CoCon in rounds of labelling."""
+    if not uses_unlabelled(settings):
+        return videos
+    clips = with_last_run(settings, _as_clips(videos, with_group))
+    # No label may change the groups that the test is drawn from.
+    unlabelled = [clip._replace(video=replace(clip.video, label="")) for clip in clips]
+    grouped = zip(videos, group_clips(settings, unlabelled), strict=True)
+    return _with_whole_recordings(
+        settings, clips, [replace(video, label=own.label) for own, video in grouped]
+    )
 
 
 def _with_whole_recordings(
@@ -121,7 +209,7 @@ def _with_whole_recordings(
     learned = {video.group: video.id for video in videos if video.label and video.splits.get("1") == TRAIN}
     pairs = []
     for clip, video in zip(clips, videos, strict=True):
-        if video.splits == {"1": TEST} and video.group in learned and Known.GIVEN not in clip.known:
+        if video.splits == {"1": TEST} and video.group in learned and not clip.has_group:
             video.splits = {"1": TRAIN}
             pairs.append(f"{video.id} with {learned[video.group]}")
     if pairs:
@@ -255,21 +343,6 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
         read += [ranges.start, ranges.end]
     table.read_only([*read, *OF_THE_PAGE])
     return ranges
-
-
-def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
-    """Derive a table from the folder structure, and return it like :func:`in_table`."""
-    table = table_from_folder(settings.videos, settings=settings)
-    if settings.folds and table.split_by_folders:
-        raise DatasetError(
-            f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",
-            "leave out the folds, or write a table",
-        )
-    log.info("; ".join(filter(None, [table.understood(settings.videos), left_out_in_words(table.left_out)])))
-    columns = ["video", "label", "split"] if table.every_video_alone else list(COLUMNS)
-    emptied = {"split": ""} if settings.folds else {}
-    rows = [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows]
-    return columns, rows, None
 
 
 def columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[str, str]:

@@ -14,7 +14,7 @@ from cocon.signals.recordings import signals_below
 from cocon.text.tables import SECOND_VIDEO_COLUMN
 
 #: If a smaller share of the videos is labelled, they may have been selected, and are no fair test set.
-_NEARLY_ALL = 0.9
+NEARLY_ALL = 0.9
 
 
 def with_unlabelled(
@@ -68,7 +68,7 @@ def with_unlabelled(
     split_columns = [column for column in columns if column.rstrip("_- 0123456789").lower() == "split"]
     if not split_columns and not settings.auto_split:
         labelled = sum(bool(row["label"]) for _, row in rows)
-        split_columns = ["split"] if labelled < _NEARLY_ALL * (len(rows) + len(added)) else []
+        split_columns = ["split"] if labelled < NEARLY_ALL * (len(rows) + len(added)) else []
     if not settings.folds:
         for column in split_columns:
             _complete_split(column, [row for _, row in rows], [row for _, row in added])

@@ -119,7 +119,7 @@ def _partners(
             continue
         paths = {}
         for path, rows in rows_by_path.items():
-            if file := _partner_of(rows[0], name, listing):
+            if file := partner_of(rows[0], name, listing):
                 paths[path] = path_from(view.files, file)
         with reading_of(settings).applied():
             files = look_at(view.files, paths.values(), former.partners_in(name))
@@ -128,7 +128,8 @@ def _partners(
     return partners
 
 
-def _partner_of(video: Video, view: str, listing: Listing) -> Path | None:
+def partner_of(video: Video, view: str, listing: Listing) -> Path | None:
+    """Return the file that a video has in an observed view, if any."""
     if view in listing.observed:
         signal = listing.observed[view].files.get(video.id)
         return signal.path if signal else None

@@ -12,11 +12,11 @@ from cocon.config.schema import Dataset, FolderDataset
 from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.datasets.known.files import KnownFile, KnownFiles, whole_id
 from cocon.datasets.known.ledger import knows_its_files, read_known_files, read_ledger
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.datasets.splits import sorted_by_hash
 from cocon.datasets.unlabelled import FEWEST_TESTED, uses_unlabelled
 from cocon.own.split.contents import Contents
-from cocon.own.split.dealing import TEST_ONE_IN, deal_splits, on_both_sides
+from cocon.own.split.dealing import groups_to_test
 from cocon.own.split.grouping import joined_groups
 from cocon.shards.ranges import range_of
 from cocon.video import Footage
@@ -34,14 +34,27 @@ def set_aside_of(settings: Dataset, rows: Sequence[Video]) -> frozenset[str]:
     waiting = _followed(known, former)
     new = {whole_id(row) for row in rows} - former.keys()
     tested = {row.id for row in rows if _has_role(row, TEST)}
-    if any(former[name].use.role == TRAIN for name in tested - waiting if name in former):
-        # The encoders have seen a test clip and are pretrained again, so all is chosen anew.
+    if any(former[name].use.role == TRAIN for name in tested - waiting if name in former) or _are_divided(
+        rows, waiting, new
+    ):
+        # The encoders have seen a test clip or its group, and are pretrained again, so all is chosen anew.
         waiting = set()
         new |= former.keys()
     if new:
         waiting |= _chosen(settings, rows, new, waiting, awaits_test=awaits_test)
     learned = {whole_id(row) for row in rows if _has_role(row, TRAIN)}
     return frozenset(waiting.intersection(map(whole_id, rows)) - learned)
+
+
+def _are_divided(rows: Sequence[Video], waiting: Collection[str], new: Collection[str]) -> bool:
+    """Return whether most waiting clips have since been joined to groups that were pretrained on."""
+    seen = {
+        row.group
+        for row in rows
+        if whole_id(row) not in waiting and whole_id(row) not in new and not row.label
+    }
+    groups = [row.group for row in rows if whole_id(row) in waiting]
+    return 2 * sum(group in seen for group in groups) > len(groups)
 
 
 def last_choice(settings: FolderDataset, rows: Sequence[Video]) -> tuple[set[str], set[str]]:
@@ -66,8 +79,8 @@ def _followed(known: KnownFiles, former: Mapping[str, KnownFile]) -> set[str]:
     return ids
 
 
-def groups_that_waited(settings: FolderDataset, videos: Sequence[Video]) -> set[str]:
-    """Return the groups that no encoder has seen, if they have just got labels and can test every class.
+def groups_that_waited(settings: FolderDataset, videos: Sequence[Video], groups: Sequence[str]) -> set[str]:
+    """Return the ``groups`` that no encoder has seen, if they have just got labels and test every class.
 
     Any other test would repeat the pretraining.
     """
@@ -78,23 +91,19 @@ def groups_that_waited(settings: FolderDataset, videos: Sequence[Video]) -> set[
     set_aside = set(known.set_aside)
     unseen: dict[str, bool] = {}
     has_news = False
-    for video in videos:
+    for video, group in zip(videos, groups, strict=True):
         file = recognised.get(video.path)
         has_waited = bool(file and (file.id in set_aside or file.use.role == TEST))
-        unseen[video.group] = unseen.get(video.group, True) and has_waited
+        unseen[group] = unseen.get(group, True) and has_waited
         has_news |= bool(has_waited and video.label and file and not file.use.labels)
-    groups = {group for group, is_unseen in unseen.items() if is_unseen}
-    labels = [video.label for video in videos]
-    tested = on_both_sides(labels, [role_by_group(video, groups) for video in videos])
-    testable = on_both_sides(labels, deal_splits([video.group for video in videos], labels))
-    return groups if has_news and tested and tested >= testable else set()
+    waited = {group for group, is_unseen in unseen.items() if is_unseen}
 
+    def on_both_sides(tested: Collection[str]) -> set[str]:
+        sides = {(video.label, group in tested) for video, group in zip(videos, groups, strict=True)}
+        return {label for label, is_tested in sides if label and is_tested and (label, False) in sides}
 
-def role_by_group(video: Video, tested_groups: Collection[str]) -> str:
-    """Return the role of a video, given the groups that are tested. Without a label it cannot be tested."""
-    if video.group not in tested_groups:
-        return TRAIN
-    return TEST if video.label else UNUSED
+    dealt = groups_to_test(groups, [(video.label,) if video.label else () for video in videos])
+    return waited if has_news and on_both_sides(waited) >= on_both_sides(dealt) > set() else set()
 
 
 def read_set_aside(results: Path) -> frozenset[str]:
@@ -146,8 +155,11 @@ def _chosen(
     seen = {group for name, group in pairs if name not in new and name not in waiting}
     chosen = {group for name, group in pairs if name in waiting} - seen
     if awaits_test:
-        fresh = sorted_by_hash(set(groups) - seen - chosen, TEST)
         sizes = Counter(groups)
-        chosen.update(group for group in fresh[: len(fresh) // TEST_ONE_IN] if 2 * sizes[group] <= len(rows))
+        fresh = sorted_by_hash(
+            {group for group in sizes if 2 * sizes[group] <= len(rows)} - seen - chosen, TEST
+        )
+        clips = [group for group in reversed(fresh) for _ in range(sizes[group])]
+        chosen |= groups_to_test(clips, [(TEST,)] * len(clips)) if len(fresh) > 2 else set()
     chosen -= {group for row, group in zip(rows, groups, strict=True) if _has_role(row, TRAIN)}
     return {name for name, group in pairs if group in chosen and name in new}

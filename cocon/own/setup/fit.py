@@ -13,7 +13,7 @@ from typing import Any
 
 import yaml
 
-from cocon.config import merged
+from cocon.config import flat, merged
 from cocon.config.advised_commands import CALLED_BY_FIT
 from cocon.config.load import load_settings
 from cocon.datasets.manifest import Video
@@ -93,6 +93,7 @@ def trained(
             overrides=overrides,
             overwrite=True,
             views=views,
+            group_by=flat(overrides).get(f"datasets.{NAME}.group_by"),
             is_repeated=is_repeated,
         )
         _note_arguments(workdir / SETTINGS, arguments)

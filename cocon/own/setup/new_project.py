@@ -29,6 +29,7 @@ from cocon.own.setup.new_table import (
     table_of_given,
 )
 from cocon.own.setup.subjects import Subjects
+from cocon.own.split.account import groups_in_words, readings_to_keep
 from cocon.registry.commands import all_commands
 from cocon.registry.forms import all_forms, code_or
 
@@ -52,6 +53,7 @@ def start_project(
     download: bool = True,
     views: GivenViews | None = None,
     motifs: int | None = None,
+    group_by: Sequence[str] | None = None,
     is_repeated: bool = False,
 ) -> list[str]:
     """Write the settings of a new data set and, unless the user has one, the table of its videos.
@@ -77,6 +79,7 @@ def start_project(
         views: tracks and sensors beside the videos. A folder without videos may hold such files itself.
         motifs: the number of motifs to find. If it is given, the videos are recordings however short they
             are, and subfolders are no classes.
+        group_by: the parts of the paths that name a group; None chooses them.
         is_repeated: whether the existing settings were written for these very arguments. With ``overwrite``,
             their choices then stay as long as the same files are listed in the same way.
 
@@ -108,6 +111,8 @@ def start_project(
         writes_table = overwrite or not generated_path.exists()
 
     new = NewSettings(name, _first_keys(recipe, columns, is_signals), folder, table, settings.parent)
+    if group_by is not None:
+        new.choose_for_dataset("You have said what names a group.", group_by=list(group_by))
     given = Given(
         table=None if writes_table else table,
         is_own_table=user_gave_table,
@@ -151,7 +156,7 @@ def start_project(
         generated_table.write(generated_path)
         tell(generated_table.describe(generated_path))
         if may_follow:
-            start_following(new.section)
+            start_following(new.section, new=generated_table)
     if may_follow and new.section.table and known_clips_file(generated_path).exists():
         reason = "Each run updates the table from the folders, and keeps what you have edited in it."
         new.choose_for_dataset(reason, follow_folders=True)
@@ -163,6 +168,8 @@ def start_project(
     if is_repeated and new.keep_choices_of(settings):
         tell(f"{settings}: as before, with {_describe(new)}")
         return targets_of(name, new.section, listing)
+    if group_by is None and (readings := readings_to_keep(listing.rows)):
+        new.choose_for_dataset(groups_in_words(listing.rows), group_by=readings)
     with reading_of(new.section).applied():
         chooser.choose_training(listing, given)
     targets = targets_of(name, new.section, listing)

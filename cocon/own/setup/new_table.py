@@ -21,11 +21,11 @@ from cocon.own.setup.new_settings import NewSettings
 def generate_table(section: FolderDataset, *, with_classes: bool) -> FolderTable:
     """Return the table of a folder's clips, with its subfolders as the classes or without any label."""
     with with_own_files(section) if section.in_place_of_videos else nullcontext():
-        table = table_from_folder(section.videos, is_written=with_classes, settings=section)
+        table = table_from_folder(section.videos, settings=section)
     if with_classes:
         return table
     rows = tuple(replace(row, label="", split=TRAIN) for row in table.rows)
-    return replace(table, rows=rows, labels=(), without_test=())
+    return replace(table, rows=rows, labels=())
 
 
 def table_of_given(section: FolderDataset, videos: Sequence[Video]) -> FolderTable:

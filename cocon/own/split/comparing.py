@@ -64,7 +64,9 @@ class Comparer:
                     ):
                         copies[content].append(other)
                     compared.add(pair)
-        self._memory.copies |= copies
+        # One that is absent now has not been compared with these, so it is new if it returns.
+        kept = {content: others for content, others in self._memory.copies.items() if content in files}
+        self._memory.copies = kept | copies
         self._windows.clear()
 
     def window(self, file: str, start: float) -> np.ndarray:

@@ -13,11 +13,12 @@ from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.digests import Digests
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import digest_of, fingerprint_of
+from cocon.datasets.known.table import read_file_rows
 from cocon.datasets.manifest import Video
 from cocon.datasets.scenes import distinct_scenes
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
-from cocon.files.absent_videos import is_absent, measured
+from cocon.files.absent_videos import is_absent
 from cocon.own.split.comparing import Comparer
 from cocon.own.split.links import connected
 from cocon.own.split.looks import Look
@@ -36,7 +37,8 @@ MAX_COMPARED = 20_000
 class Contents:
     """The contents of the files of some clips or recordings, and of their other modalities.
 
-    A file is read when the first question needs it, and only if no earlier listing has read it.
+    A file is read when the first question needs it, and only if no earlier listing has read it. The copies
+    among known files are taken from the project's table.
 
     Args:
         settings: the data set, which tells the other modalities, if there is one.
@@ -49,8 +51,8 @@ class Contents:
         self._files = [os.fspath(video.location) for video in videos]
         self._signals: dict[str, SignalFile] = {}
         self._reading = reading_of(settings) if settings else current_reading()
-        folder = settings.videos if isinstance(settings, FolderDataset) else Path()
-        self._memory = memory_of(folder, self._reading)
+        self._folder = settings.videos if isinstance(settings, FolderDataset) else Path()
+        self._memory = memory_of(self._folder, self._reading)
         self._comparer = Comparer(self._memory, self._reading)
 
     @cached_property
@@ -168,17 +170,35 @@ class Contents:
         contents = Counter[str]()
         for file, content in self._content_of.items():
             contents[content] += uses[file]
-        original_of = _originals(self._memory.copies) if self._decoded else {}
+        noted = self._noted_families()
+        are_noted = all(file in noted or self._is_signal(file) for file in uses)
+        decoded = {} if are_noted else self._decoded
+        original_of = _originals(self._memory.copies, set(decoded.values()))
         keys = {}
         for file in uses:
             content = self._content_of.get(file, "")
-            if file in self._decoded:
+            if file in noted and (are_noted or not content):
+                content = noted[file]
+            elif file in decoded:
                 content = original_of[content]
+            elif not content:
+                content = fingerprint_of(Path(file)) if is_absent(file) else ""
             elif contents[content] > 1 and self._shows_nothing(file):
                 content = ""
-            content = _noted(file, content)
             keys[file] = [(content,)] if content else []
         return keys
+
+    def _noted_families(self) -> dict[str, str]:
+        """Return the family of each video that the project's table has, unless its content has changed."""
+        rows = {os.path.abspath(self._folder / row.file.video): row for row in read_file_rows(self._settings)}
+        families = {}
+        for file in self._parts:
+            row = rows.get(os.path.abspath(file))
+            if row and not self._is_signal(file):
+                content = f"{row.file.fingerprint}-{row.file.size}"
+                if self._content_of.get(file, content) == content:
+                    families[file] = row.family or row.file.video
+        return families
 
     def _is_signal(self, file: str) -> bool:
         suffix = os.path.splitext(file)[1].lower()
@@ -215,18 +235,11 @@ def _content_name(file: str, size: int) -> str:
     return f"{fingerprint_of(Path(file))}-{size}"
 
 
-def _originals(copies: Mapping[str, Collection[str]]) -> dict[str, str]:
-    """Return one content for all that are copies of each other, also through a file that is gone."""
-    contents = sorted(copies)
-    firsts = connected([content, *copies[content]] for content in contents)
+def _originals(copies: Mapping[str, Collection[str]], present: Collection[str]) -> dict[str, str]:
+    """Return one content for all of the ``present`` ones that are copies of each other."""
+    contents = sorted(present)
+    firsts = connected([content, *(one for one in copies[content] if one in present)] for content in contents)
     return {content: contents[first] for content, first in zip(contents, firsts, strict=True)}
-
-
-def _noted(file: str, original: str) -> str:
-    """Let the ledger note the original of a file, or recall it where the videos are on another machine."""
-    with suppress(DatasetError):  # the last run has not noted it
-        return measured(Path(file), "original", lambda: original)
-    return fingerprint_of(Path(file)) if is_absent(file) else ""
 
 
 def _is_constant(file: SignalFile) -> bool:

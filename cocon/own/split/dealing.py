@@ -1,121 +1,139 @@
-"""Chooses the groups that are tested: a quarter of each class's."""
+"""The dealer: chooses the groups that are tested, so that each class has about a quarter in the test."""
 
-from collections import defaultdict
-from collections.abc import Collection, Sequence
-from dataclasses import replace
+import math
+from collections import Counter, defaultdict
+from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from enum import IntEnum
+from typing import TypeVar
 
 import numpy as np
 
-from cocon.datasets.label_sets import labels_in
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.own.split.held_out import groups_to_hold_out
-from cocon.own.split.links import connected
-from cocon.own.split.scenes import choose_by_scenes
-from cocon.text.words import natural_key
+from cocon.own.split.scenes import Candidate, Labels, candidates_by_scenes
 
-#: One group in this many is tested.
+#: One clip in this many is tested.
 TEST_ONE_IN = 4
+#: The test shares of a class that count as about a quarter.
+FEWEST = 0.125
+_MOST = 0.4
+#: A class with a smaller test share takes further groups, even if that brings others beyond their quarter.
+_SHORT = 0.2
+#: Stands for all labelled clips together, where a clip may have several labels.
+_ALL = ""
+
+Group = TypeVar("Group", bound=Hashable)
+_Counts = Mapping[str, float]
 
 
-def deal_by_scenes(videos: Sequence[Video], colours_ND: np.ndarray) -> list[str]:
-    """Return a role for each video, so that the test shares the fewest scenes with the training.
+class Grade(IntEnum):
+    """How well a split serves a class."""
 
-    Where that leaves a class untested which :func:`deal_splits` tests, the roles are those.
-
-    Args:
-        videos: the videos with their labels and groups.
-        colours_ND: the colour histogram of each; zeros if it shows no scene.
-    """
-    if colours_ND.any():  # a file that shows nothing can be neither learned nor tested
-        shows_N = np.asarray(colours_ND.any(axis=1))
-        videos = [
-            video if shows else replace(video, label="") for video, shows in zip(videos, shows_N, strict=True)
-        ]
-    groups = [video.group for video in videos]
-    labels = [video.label for video in videos]
-    by_scenes = _roles(groups, labels, groups_unlike_the_others(videos, colours_ND))
-    by_names = deal_splits(groups, labels, spare_rare=True)
-    return max(by_scenes, by_names, key=lambda roles: len(on_both_sides(labels, roles)))
+    #: It has no test, or more test clips than training clips.
+    LOPSIDED = 0
+    UNEVEN = 1
+    #: About a quarter is tested.
+    FAIR = 2
 
 
-def groups_unlike_the_others(videos: Sequence[Video], colours_ND: np.ndarray) -> set[str]:
-    """Return the groups that :func:`deal_by_scenes` would rather test."""
-    order = [position for position, video in enumerate(videos) if video.label]
-    if not order:
-        return set()
-    order.sort(key=lambda position: natural_key(str(videos[position].location)))
-    labelled = [videos[position] for position in order]
-    firsts = connected([video.group] for video in labelled)
-    tested = choose_by_scenes(colours_ND[order], [video.label for video in labelled], firsts, 1 / TEST_ONE_IN)
-    return {labelled[position].group for position in tested}
-
-
-def deal_splits(groups: Sequence[str], labels: Sequence[str], *, spare_rare: bool = False) -> list[str]:
-    """Return a role for each video. The last quarter of each class's groups is tested, but never all.
-
-    A video without a label in a tested group has no role. With ``spare_rare``, a class passes over the groups
-    that would leave another one less than half of its own to train on, unless it has no test group otherwise.
-    """
-    classes_by_group: dict[str, set[str]] = defaultdict(set)
-    groups_by_class: dict[str, list[str]] = defaultdict(list)
-    for group, label in zip(groups, labels, strict=True):
-        if label and label not in classes_by_group[group]:
-            classes_by_group[group].add(label)
-            groups_by_class[label].append(group)
-    training_groups = {label: len(names) for label, names in groups_by_class.items()}
-    tested: set[str] = set()
-
-    def test_more(label: str, wanted: int, kept_share: float) -> None:
-        """Test up to ``wanted`` groups of a class, as long as every class keeps a share of its groups."""
-        names = sorted(groups_by_class[label], key=natural_key, reverse=True)
-        for name in names:
-            if len(names) - training_groups[label] >= wanted:
-                break
-            needed = {
-                other: max(1, kept_share * len(groups_by_class[other])) for other in classes_by_group[name]
-            }
-            if name not in tested and all(training_groups[other] - 1 >= needed[other] for other in needed):
-                tested.add(name)
-                for other in needed:
-                    training_groups[other] -= 1
-
-    # The class with the fewest groups has the least choice.
-    for label in sorted(groups_by_class, key=lambda label: (training_groups[label], label)):
-        test_more(label, round(len(groups_by_class[label]) / TEST_ONE_IN), 0.5 if spare_rare else 0)
-        test_more(label, 1, 0)
-    return _roles(groups, labels, tested)
-
-
-def deal_label_sets(
-    groups: Sequence[str], cells: Sequence[str], tested: Collection[str] = (), trained: Collection[str] = ()
-) -> list[str]:
-    """Return a role for each video that may have several labels. A quarter of the labelled groups is tested.
-
-    Args:
-        groups: the group of each video.
-        cells: its labels, as in a manifest.
-        tested: groups that are tested in any case.
-        trained: groups that never are.
-    """
-    labels_by_group: dict[str, set[str]] = defaultdict(set)
-    for group, cell in zip(groups, cells, strict=True):
-        if cell:
-            labels_by_group[group].update(labels_in(cell) or [cell])
-    last_first = {group: labels_by_group[group] for group in sorted(labels_by_group, key=natural_key)[::-1]}
-    return _roles(groups, cells, {*tested, *groups_to_hold_out(last_first, TEST_ONE_IN, tested, trained)})
-
-
-def _roles(groups: Sequence[str], labels: Sequence[str], tested: Collection[str]) -> list[str]:
-    roles = []
-    for group, label in zip(groups, labels, strict=True):
-        if group in tested:
-            roles.append(TEST if label else UNUSED)
+def grades(labels: Sequence[Labels], is_tested: Iterable[bool]) -> dict[str, Grade]:
+    """Return the grade of each class, given the labels of each clip and whether it is tested."""
+    sizes = _counted(labels)
+    tested = _counted(own for own, is_test in zip(labels, is_tested, strict=True) if is_test)
+    graded = {}
+    for label, size in sizes.items():
+        if not 0 < 2 * tested[label] <= size:
+            graded[label] = Grade.LOPSIDED
+        elif FEWEST * size <= tested[label] <= max(1, _MOST * size):
+            graded[label] = Grade.FAIR
         else:
-            roles.append(TRAIN)
-    return roles
+            graded[label] = Grade.UNEVEN
+    return graded
 
 
-def on_both_sides(labels: Sequence[str], split: Sequence[str]) -> set[str]:
-    """Return the classes that have both training and test videos."""
-    pairs = set(zip(labels, split, strict=True))
-    return {label for label, role in pairs if label and role == TRAIN and (label, TEST) in pairs}
+def groups_to_test(
+    groups: Sequence[Group],
+    labels: Sequence[Labels],
+    *,
+    sides: Mapping[Group, bool] | None = None,
+    colours_ND: np.ndarray | None = None,
+) -> set[Group]:
+    """Return the groups that are tested. Among equals, those that begin last are.
+
+    Args:
+        groups: the group of each clip.
+        labels: the labels of each clip. One without any does not count.
+        sides: for the groups that have a side already, whether that is the test.
+        colours_ND: the colour histogram of each clip, with which the test shares the fewest scenes with the
+            training. If a class would fare worse for that, the colours are not used.
+    """
+    members = defaultdict(list)
+    for clip, group in enumerate(groups):
+        if labels[clip]:
+            members[group].append(clip)
+    singles = [
+        Candidate(clips, len(clips), _counted(labels[clip] for clip in clips))
+        for clips in reversed(members.values())
+    ]
+    decided = {clip: side for group, side in (sides or {}).items() for clip in members.get(group, ())}
+    deals = [_deal([singles], labels, decided)]
+    if colours_ND is not None and colours_ND.any() and members:
+        clusters = candidates_by_scenes(colours_ND, labels, list(members.values()))
+        deals.insert(0, _deal([clusters, singles], labels, decided))
+
+    def merit(tested: Collection[int]) -> int:
+        return sum(grades(labels, (clip in tested for clip in range(len(labels)))).values())
+
+    return {groups[clip] for clip in max(deals, key=merit)}
+
+
+def _deal(
+    offers: Sequence[Sequence[Candidate]], labels: Sequence[Labels], decided: Mapping[int, bool]
+) -> set[int]:
+    """Return the clips to test. Each list of candidates is offered in turn, under ever weaker limits."""
+    sizes = _counted(labels)
+    tested = {clip for clip, is_tested in decided.items() if is_tested}
+    if any(len(own) > 1 for own in labels):  # a quarter of each label could be half of all clips
+        labels = [own and (*own, _ALL) for own in labels]
+        sizes[_ALL] = sum(map(bool, labels))
+    counts = _counted(labels[clip] for clip in tested)
+    undecided = sizes - _counted(labels[clip] for clip in decided)
+
+    def take(candidates: Iterable[Candidate], enough: _Counts, most: _Counts) -> None:
+        """Take those that a class below ``enough`` needs, unless they bring one beyond ``most``."""
+        for members, length, classes in candidates:
+            if all(counts[label] >= enough.get(label, 0) for label in (*classes, _ALL)):
+                continue
+            if any(count > most.get(label, math.inf) for label, count in classes.items()):
+                continue
+            clips = [clip for clip in members[:length] if clip not in tested]
+            more = _counted(labels[clip] for clip in clips)
+            fits = all(counts[label] + count <= most.get(label, math.inf) for label, count in more.items())
+            if fits and decided.keys().isdisjoint(clips):
+                tested.update(clips)
+                counts.update(more)
+
+    # Clips that are added to improve a class must not all fill up its test.
+    wanted = {
+        label: min(
+            max(1, round(size / TEST_ONE_IN)), counts[label] + math.ceil(undecided[label] / TEST_ONE_IN)
+        )
+        for label, size in sizes.items()
+    }
+    short = {label: min(wanted[label], _SHORT * size) for label, size in sizes.items()}
+    fair = {label: min(max(1, _MOST * size), size - 1) for label, size in sizes.items()}
+    exact = {label: min(wanted[label] + (size > 7), fair[label]) for label, size in sizes.items()}
+    in_all = {_ALL: wanted[_ALL]} if _ALL in sizes else {}
+    for candidates in offers:
+        take(candidates, wanted, exact | in_all)
+        take(candidates, short, fair | in_all)
+    smallest_first = sorted(offers[-1], key=lambda candidate: candidate.length)
+    any_test = dict.fromkeys(sizes, 1)
+    take(offers[-1], any_test, {label: size / 2 for label, size in sizes.items()} | in_all)
+    take(smallest_first, any_test, {label: size - 1 for label, size in sizes.items()} | in_all)
+    if in_all:  # every group may have a label that no other has
+        take(offers[-1], {_ALL: short[_ALL]}, in_all)
+        take(smallest_first, {_ALL: 1}, {_ALL: sizes[_ALL] - 1})
+    return tested
+
+
+def _counted(labels: Iterable[Labels]) -> Counter[str]:
+    return Counter(label for own in labels for label in own)

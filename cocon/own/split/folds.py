@@ -14,8 +14,10 @@ from cocon.errors import DatasetError
 UNASSIGNED = "divided"
 
 
-def with_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
-    """Return the videos with a role in each fold.
+def with_folds(
+    settings: FolderDataset, videos: Sequence[Video], joined: Sequence[str], grouped: bool
+) -> list[Video]:
+    """Return the videos with a role in each fold, given the groups that copies have ``joined``.
 
     A video with an empty split cell is tested in the fold of its group, and trained on in all others. The
     other videos of that group are left out of the fold, and so is a class that it would leave nothing of.
@@ -39,6 +41,15 @@ def with_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) 
         strata = rarest_labels(strata)
     stratum_of = {video.id: stratum for video, stratum in zip(videos, strata, strict=True)}
     fold_by_group = folds_of([(video.group, stratum_of[video.id]) for video in tested], settings.folds)
+    joined_of = {video.group: group for video, group in zip(videos, joined, strict=True)}
+    if len({(joined_of[group], fold_by_group.get(group)) for group in joined_of}) > len(set(joined)):
+        # Only now, so that a harmless copy changes no result.
+        folds_of_joined = folds_of(
+            [(joined_of[video.group], stratum_of[video.id]) for video in tested], settings.folds
+        )
+        fold_by_group = {
+            group: folds_of_joined[whole] for group, whole in joined_of.items() if whole in folds_of_joined
+        }
     untested = _classes_of_one_fold(videos, fold_by_group) if is_single_label else set()
     testing = {fold_by_group[video.group] for video in tested if video.label not in untested}
     folds = {fold: str(number) for number, fold in enumerate(sorted(testing, key=int), start=1)}

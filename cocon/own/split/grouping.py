@@ -1,92 +1,92 @@
 """Finds the clips that belong together, and so must be on one side of every split that CoCon chooses.
 
-The evidence counts in this order: what the user has said, copies and shared files, the names of files, and
-scenes. Names and scenes are guesses, which never join two groups that the user has named.
+The evidence counts in this order: what the user has said, copies and shared files, the paths, the scenes, and
+running numbers. All but the first two are guesses, which must pass :mod:`one test
+<cocon.own.split.readings>`. They are made for new clips only, and never join two groups that the user has
+given.
 """
 
 import os
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
-from contextlib import suppress
-from enum import Flag, auto
-from functools import partial
-from typing import NamedTuple
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
 
-from cocon.config.schema import Dataset
+from cocon.config.schema import Dataset, FolderDataset
+from cocon.datasets.known.files import whole_id
 from cocon.datasets.manifest import Video
-from cocon.errors import DatasetError
-from cocon.files.absent_videos import measured
+from cocon.own.split.clips import Clip
 from cocon.own.split.contents import Contents
-from cocon.own.split.dealing import TEST_ONE_IN
+from cocon.own.split.dealing import TEST_ONE_IN, Grade, grades
 from cocon.own.split.links import Sets, connected
-from cocon.own.split.names import clips_of_recordings
-from cocon.text.words import natural_key
+from cocon.own.split.names import SAME_TAKE, SUBFOLDER, Rank, key_of
+from cocon.own.split.readings import QuarterTest, Readings, joined_by
+from cocon.own.split.scenes import Labels
+from cocon.text.words import look_alike
 from cocon.video import Footage
 
-
-class Known(Flag):
-    """Where the group of a clip is from. Without any of these, the clip is new and alone."""
-
-    NOTHING = 0
-    #: The user has written it into a table.
-    GIVEN = auto()
-    #: Its path names it, as a person's folder does.
-    IN_PATH = auto()
-    #: An earlier run has had the clip.
-    SETTLED = auto()
+#: Stands in ``grouped_by`` for copies and scenes, by which every guessed group is found.
+CONTENT = "content"
 
 
-class Clip(NamedTuple):
-    """A clip, a range or a recording, with all that is known about its group.
-
-    Attributes:
-        video: its file and its label. Its ``group`` is the known one, or else a name of its own.
-        known: where that group is from.
-        former: the group that an earlier run has joined it to, if any.
-    """
-
-    video: Video
-    known: Known = Known.NOTHING
-    former: str = ""
-
-
-def find_groups(clips: Sequence[Clip], contents: Contents, *, are_recordings: bool = False) -> list[str]:
-    """Return the group of each clip, as tables show it. :func:`joined_groups` keeps further ones together.
+def find_groups(
+    settings: FolderDataset | None, clips: Sequence[Clip], labels: Sequence[Labels], contents: Contents
+) -> list[Video]:
+    """Return the videos of all clips of a data set, with their ``group`` and its ``grouped_by``.
 
     Args:
-        clips: all clips of a data set.
+        settings: the data set, if there is one.
+        clips: its clips, ranges or recordings.
+        labels: the labels of each.
         contents: those of their videos.
-        are_recordings: whether they are ranges or whole recordings. Their labels then say nothing about their
-            files, and their scenes do not count, since a lab's camera shows the same one in all.
+
+    Raises:
+        DatasetError: two readings of the paths exclude each other.
     """
-    groups = _Groups(clips, connected(filter(None, [clip.video.group, clip.former]) for clip in clips))
-    if not all(Known.SETTLED in clip.known or Known.GIVEN in clip.known for clip in clips):
-        for a, b in _relatives([clip.video for clip in clips], contents):
-            groups.join_unless(a, b, both=Known.GIVEN | Known.IN_PATH | Known.SETTLED)
-    for members in _recordings(clips, are_recordings):
-        for member in members:
-            groups.join_unless(members[0], member, both=Known.GIVEN | Known.IN_PATH)
+    named = settings.group_by if settings else None
+    guessed = [clip for clip in clips if not clip.has_group]
+    stored = {reading for clip in guessed if clip.former for reading in clip.former.grouped_by or ()}
+    kept = ["" if clip.has_group or not clip.former else clip.former.group for clip in clips]
+    is_as_stored = named is None or set(named) - {SUBFOLDER} == stored - {SUBFOLDER, CONTENT}
+    if not guessed or (is_as_stored and not any(map(_is_news, guessed))):
+        return _Groups(clips, kept).videos()
+
+    readings = Readings(list(map(_path_to_read, clips)), [clip.subfolder for clip in clips], labels)
+    relatives = list(_relatives([clip.video for clip in clips], contents))
+    certain = _Groups(clips, [""] * len(clips), relatives).first
+    chosen = readings.choose(certain, stored) if named is None else readings.completed(named, certain)
+    counters = [reading for reading, rank in readings.ranks.items() if rank == Rank.COUNTER]
+    parts = {reading: readings.parts(reading) for reading in chosen if reading not in counters}
+    _forget_moved(kept, clips, labels, parts)
+    in_force = {reading for reading in chosen if any(readings.parts(reading))}
+    has_new_key = named is not None and in_force - {SUBFOLDER} != stored - {SUBFOLDER, CONTENT}
+    if (
+        has_new_key
+        or _are_outdated(kept, clips, parts.values())
+        or _cost_a_test(kept, clips, certain, labels)
+    ):
+        kept = [""] * len(clips)
+
+    groups = _Groups(clips, kept, relatives)
+    for reading in parts:
+        groups.join_by(reading, parts[reading])
+    # A lab's camera shows the same scene in all recordings.
+    are_recordings = any(clip.video.span for clip in clips) or bool(settings and settings.untrimmed)
     if not are_recordings and groups.has_open_ones():
-        for a, b in _scenes(clips, groups, contents):
-            groups.join_unless(a, b, both=Known.GIVEN | Known.SETTLED)
-    return groups.names()
+        for a, b in _scenes(groups, contents.scene_pairs(), readings.test):
+            groups.join(a, b)
+    for reading in counters if groups.has_open_ones() else ():
+        joined = joined_by(groups.first, readings.parts(reading))
+        may_guess = named is None and set(chosen) <= {SAME_TAKE} and len(set(joined)) < len(groups.members)
+        if reading in chosen or (may_guess and not readings.test.spoiled(groups.first, joined)):
+            groups.join_by(reading, readings.parts(reading))
+    return groups.videos()
 
 
-def joined_groups(
-    videos: Sequence[Video], contents: Contents, names: Sequence[Iterable[Hashable]] | None = None
-) -> list[str]:
-    """Return one group for all that copies or shared files link: that of the first, among labelled ones.
-
-    Args:
-        videos: all clips, ranges or recordings of a data set, with their groups.
-        contents: their contents.
-        names: for each, what names its group besides ``group``, such as a person's folder.
-    """
-    keys: list[list[Hashable]] = [[video.group or video.id] for video in videos]
+def joined_groups(videos: Sequence[Video], contents: Contents) -> list[str]:
+    """Return one group for all that copies or shared files link: that of the first, among labelled ones."""
+    keys: list[list[str | int]] = [[video.group or video.id] for video in videos]
     for first, relative in _relatives(videos, contents):
         keys[relative].append(first)
-    for keys_of_video, further in zip(keys, names or (), strict=bool(names)):
-        keys_of_video += [(name,) for name in further]  # a folder is not a group of that name
     firsts = connected(keys)
     group_by_first: dict[int, str] = {}
     for video, first in sorted(zip(videos, firsts, strict=True), key=lambda pair: not pair[0].label):
@@ -101,49 +101,150 @@ def joining_files(settings: Dataset, videos: Sequence[Video]) -> list[tuple[Vide
     return sorted(distinct, key=lambda pair: pair[0].group == pair[1].group)
 
 
+def _is_news(clip: Clip) -> bool:
+    """Return whether a clip has no guessed group yet, or has got a new path or its first label since."""
+    former = clip.former
+    if not (former and former.group and former.grouped_by):
+        return True
+    return former.id != whole_id(clip.video) or (bool(clip.video.label) and not former.has_label)
+
+
+def _path_to_read(clip: Clip) -> str:
+    """Return the path of a clip without its suffix. The names in a layout are of places, and say nothing."""
+    location = os.fspath(clip.video.location)
+    is_file = "#" not in location or Footage.of(location).is_file  # parsing would take longer than all else
+    return whole_id(clip.video) if is_file else ""
+
+
+def _forget_moved(
+    kept: list[str], clips: Sequence[Clip], labels: Sequence[Labels], parts: Collection[str]
+) -> None:
+    """Take its former group from each clip whose new path names another one, in place."""
+    today = list(map(_path_to_read, clips))
+    paths = [
+        clip.former.id if clip.former and path else path for clip, path in zip(clips, today, strict=True)
+    ]
+    if paths == today:
+        return
+    subfolders = [clip.subfolder for clip in clips]
+    former = Readings(paths, subfolders, labels)
+    present = Readings(today, subfolders, labels)
+    for reading in parts:
+        for position, (then, now) in enumerate(
+            zip(former.parts(reading), present.parts(reading), strict=True)
+        ):
+            if now and now != then:
+                kept[position] = ""
+
+
+def _are_outdated(kept: Sequence[str], clips: Sequence[Clip], all_parts: Collection[Sequence[str]]) -> bool:
+    """Return whether the paths join former groups of both sides; where none was tested, any two groups."""
+    sides = [clip.former.is_tested if clip.former and clip.role is None else None for clip in clips]
+    has_test = any(clip.former and clip.former.is_tested for clip in clips)
+    for parts in all_parts:
+        found = defaultdict(set)
+        for part, group, side in zip(parts, kept, sides, strict=True):
+            if part and group and not (has_test and side is None):
+                found[key_of(part)].add(side if has_test else group)
+        if any(len(of_part) > 1 for of_part in found.values()):
+            return True
+    return False
+
+
+def _cost_a_test(
+    kept: Sequence[str], clips: Sequence[Clip], certain: Sequence[int], labels: Sequence[Labels]
+) -> bool:
+    """Return whether groups that have never passed the test have left a class with a lopsided split."""
+    if not any(clip.former and clip.former.grouped_by is None for clip in clips):
+        return False
+    former_grades = grades(labels, (bool(clip.former and clip.former.is_tested) for clip in clips))
+    lopsided = {label for label, grade in former_grades.items() if grade == Grade.LOPSIDED}
+    stated = joined_by(certain, [clip.subfolder for clip in clips])
+    return bool(lopsided and lopsided & QuarterTest(labels).spoiled(stated, joined_by(stated, kept)))
+
+
 class _Groups(Sets):
-    """The groups of some ``clips`` while they are joined."""
+    """The groups of some ``clips`` while they are joined.
 
-    def __init__(self, clips: Sequence[Clip], firsts: Sequence[int]) -> None:
-        super().__init__(firsts)
+    Args:
+        clips: all clips.
+        kept: the former group that each keeps, or "".
+        relatives: the pairs of clips that are copies or share a file.
+    """
+
+    def __init__(
+        self, clips: Sequence[Clip], kept: Sequence[str], relatives: Sequence[tuple[int, int]] = ()
+    ) -> None:
         self._clips = clips
-        self._known: dict[int, Known] = defaultdict(lambda: Known.NOTHING)
-        for clip, first in zip(clips, self.first, strict=True):
-            self._known[first] |= clip.known
-
-    def join_unless(self, a: int, b: int, *, both: Known) -> None:
-        """Join the groups of two clips, unless both are known in one of these ways.
-
-        A group that the user has given takes no settled one either: the user may just have parted them.
-        """
-        known_a = self._known[self.first[a]]
-        known_b = self._known[self.first[b]]
-        pairs = ((known_a, known_b), (known_b, known_a))
-        is_parted = any(Known.GIVEN in one and Known.SETTLED in other for one, other in pairs)
-        if not (is_parted or (known_a & both and known_b & both)):
+        self._kept = kept
+        self._names = [
+            clip.video.group if clip.has_group else name for clip, name in zip(clips, kept, strict=True)
+        ]
+        pairs = zip(clips, self._names, strict=True)
+        super().__init__(connected([name or (whole_id(clip.video),)] for clip, name in pairs))
+        self._settled = {first for first, name in zip(self.first, self._names, strict=True) if name}
+        self._parts: dict[str, Sequence[str]] = {}
+        for a, b in relatives:
             self.join(a, b)
-            self._known[self.first[a]] = known_a | known_b
+
+    def join(self, a: int, b: int) -> None:
+        """Join the groups of two clips, unless the user or an earlier run has settled both."""
+        settled = self._settled & {self.first[a], self.first[b]}
+        if len(settled) < 2:
+            super().join(a, b)
+            self._settled |= {self.first[a]} if settled else set()
+
+    def join_by(self, reading: str, parts: Sequence[str]) -> None:
+        """Join the clips with equal parts. One that the user has put into a group takes only new ones."""
+        self._parts[reading] = parts
+        first_by_key: dict[str, int] = {}
+        order = sorted(
+            range(len(parts)), key=lambda clip: (not self._kept[clip], not self._clips[clip].has_group)
+        )
+        for clip in (clip for clip in order if parts[clip]):
+            first = first_by_key.setdefault(key_of(parts[clip]), clip)
+            if self._clips[first].has_group and self._clips[clip].former and not self._clips[clip].has_group:
+                first_by_key[key_of(parts[clip])] = clip
+            elif not self._clips[clip].has_group:
+                self.join(first, clip)
 
     def has_open_ones(self) -> bool:
-        """Return whether any group is neither given nor settled."""
-        return not all(self._known[first] & (Known.GIVEN | Known.SETTLED) for first in self.members)
+        """Return whether any clip is neither given a group nor keeps one."""
+        return not all(self._names)
 
-    def names(self) -> list[str]:
-        """Return the group of each clip. It keeps the best known name of any of its clips."""
+    def videos(self) -> list[Video]:
+        """Return the videos. A group has its settled name, or else a part of its paths, or else an id."""
+        taken = set(self._names)
+        spellings = set(map(look_alike, taken)) if self.has_open_ones() else set()
         name_by_first = {}
         for first, members in self.members.items():
-            clips = [self._clips[member] for member in members]
-            sizes = Counter(clip.video.group for clip in clips)
-            best = min(clips, key=partial(_rank_of_name, sizes)) if len(sizes) > 1 else clips[0]
-            name_by_first[first] = best.video.group
-        return [name_by_first[first] for first in self.first]
+            name = max(self._names[member] for member in members)
+            if not name:
+                free = (part for part in self._shared_parts(members) if look_alike(part) not in spellings)
+                name = next(free, whole_id(self._clips[min(members)].video))
+                while name in taken:  # a clip that has moved away has kept this name as its group
+                    name += "+"
+                taken.add(name)
+                spellings.add(look_alike(name))
+            name_by_first[first] = name
+        return [
+            replace(clip.video, group=name_by_first[first], grouped_by=self._grouped_by(position))
+            for position, (clip, first) in enumerate(zip(self._clips, self.first, strict=True))
+        ]
 
+    def _shared_parts(self, members: Sequence[int]) -> list[str]:
+        """Return the subfolders of some clips and the parts that several have, the most frequent first."""
+        counts = Counter((reading, parts[clip]) for reading, parts in self._parts.items() for clip in members)
+        found = counts.most_common()
+        return [part for (reading, part), count in found if part and (count > 1 or reading == SUBFOLDER)]
 
-def _rank_of_name(sizes: Counter[str], clip: Clip) -> tuple[object, ...]:
-    group = clip.video.group
-    is_given = Known.GIVEN in clip.known
-    is_in_path = Known.IN_PATH in clip.known
-    return not is_given, group != clip.former, not is_in_path, -sizes[group], natural_key(group)
+    def _grouped_by(self, position: int) -> tuple[str, ...]:
+        clip = self._clips[position]
+        if clip.has_group:
+            return ()
+        if self._kept[position] and clip.former and clip.former.grouped_by:
+            return clip.former.grouped_by
+        return *(reading for reading, parts in self._parts.items() if parts[position]), CONTENT
 
 
 def _relatives(videos: Sequence[Video], contents: Contents) -> Iterator[tuple[int, int]]:
@@ -156,55 +257,26 @@ def _relatives(videos: Sequence[Video], contents: Contents) -> Iterator[tuple[in
     return ((first, video) for first, video in pairs if first in shared)
 
 
-def _recordings(clips: Sequence[Clip], are_recordings: bool) -> Iterator[list[int]]:
-    """Yield the positions of the clips that are named after one recording. A layout names none."""
-    if all(Known.GIVEN in clip.known for clip in clips):
-        return
-    positions = defaultdict(list)
-    for position, clip in enumerate(clips):
-        location = os.fspath(clip.video.location)
-        if "#" not in location or Footage.of(location).is_file:  # parsing would take longer than all else
-            positions[clip.video.path].append(position)
-    paths = sorted(positions)
-    labels = ["" if are_recordings else clips[positions[path][0]].video.label for path in paths]
-    for members in clips_of_recordings(paths, labels):
-        yield [position for member in members for position in positions[paths[member]]]
-
-
-def _scenes(clips: Sequence[Clip], groups: _Groups, contents: Contents) -> list[tuple[int, int]]:
-    """Return the pairs of clips that their scenes join. No scene has more than half of all clips."""
-    scenes = _Groups(clips, groups.first)
-    for a, b in contents.scene_pairs():
-        if 2 * (scenes.size(a) + scenes.size(b)) <= len(clips):
-            scenes.join_unless(a, b, both=Known.GIVEN | Known.SETTLED)
-    labels = [clip.video.label for clip in clips]
-    dissolved = _scenes_of_whole_classes(labels, groups.first, scenes.first)
-    if not any(labels) and len(scenes.members) < TEST_ONE_IN:  # none could be set aside; they may be classes
-        dissolved = set(scenes.members)
-    firsts = [old if new in dissolved else new for old, new in zip(groups.first, scenes.first, strict=True)]
-    noted = [_noted_scene(clip.video, clips[first].video) for clip, first in zip(clips, firsts, strict=True)]
-    return list(enumerate(connected([scene] for scene in noted)))
-
-
-def _scenes_of_whole_classes(labels: Sequence[str], groups: Sequence[int], scenes: Sequence[int]) -> set[int]:
-    """Return the scenes that would cost a class its test, as where each class has a fixed camera.
-
-    A scene stays if it also has a class that occurs elsewhere, and two classes are still tested.
-    """
-    groups_of: dict[str, set[int]] = defaultdict(set)
-    scenes_of: dict[str, set[int]] = defaultdict(set)
-    for label, group, scene in zip(labels, groups, scenes, strict=True):
-        if label:
-            groups_of[label].add(group)
-            scenes_of[label].add(scene)
-    testable = [of_class for of_class in scenes_of.values() if len(of_class) > 1]
-    lost = [scenes_of[label] for label in scenes_of if len(scenes_of[label]) == 1 < len(groups_of[label])]
-    proven = set().union(*testable) if len(testable) > 1 else set()
-    return set().union(*lost) - proven
-
-
-def _noted_scene(video: Video, first: Video) -> str:
-    """Let the ledger note the scene of a video, or recall it where the videos are on another machine."""
-    with suppress(DatasetError):  # the last run has not noted it
-        return measured(video.path, "scene", lambda: first.id)
-    return first.id
+def _scenes(groups: _Groups, pairs: Sequence[tuple[int, int]], test: QuarterTest) -> list[tuple[int, int]]:
+    """Return those pairs of clips of one scene that pass the test. No scene has over half of all clips."""
+    scenes = Sets(groups.first)
+    for a, b in pairs:
+        if 2 * (scenes.size(a) + scenes.size(b)) <= len(scenes.first):
+            scenes.join(a, b)
+    if len(scenes.members) == len(groups.members):
+        return []
+    if not test.has_classes and len(scenes.members) < TEST_ONE_IN:  # they may be the classes
+        return []
+    names = test.without_classes(list(map(str, scenes.first)))
+    if not test.passes(groups.first, joined_by(groups.first, names)):
+        spoiled = test.spoiled(groups.first, joined_by(groups.first, names))
+        counts = Counter((name, label) for name, own in zip(names, test.labels, strict=True) for label in own)
+        large = {
+            name
+            for (name, label), count in counts.items()
+            if label in spoiled and TEST_ONE_IN * count > test.sizes[label]
+        }
+        names = ["" if name in large else name for name in names]
+        if not test.passes(groups.first, joined_by(groups.first, names)):
+            return []
+    return [(a, b) for a, b in pairs if names[a] and names[a] == names[b]]

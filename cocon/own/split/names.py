@@ -1,81 +1,202 @@
-"""Tells by the names of files which of them are cut from one recording."""
+"""Reads the parts of files' paths that may name a person, an animal, a recording or a take.
+
+A *reading* is one way to take such a part from every path. Its name is what the key ``group_by`` takes.
+:mod:`cocon.own.split.readings` decides which of them make the groups.
+"""
 
 import re
-from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
-from pathlib import Path
+import string
+from collections import Counter
+from collections.abc import Collection, Sequence
+from enum import IntEnum
+from functools import lru_cache
+from typing import NamedTuple
 
-from cocon.signals.finding import recording_name
-from cocon.signals.recordings import signal_at
+from cocon.own.tables.group_column import INDIVIDUALS, without_padding
 
-#: These match the suffix of a clip (rec1_003, rec1-part2, rec1_b) and the mark of a copy (rec1 (1)).
-_CLIP = re.compile(
-    r"[ ._-]+(?:(?:clip|part|seg|segment|scene|cut|take)[ ._-]*\d.*|\d+)$|(?<=\d)[ ._-]?[a-z]$"
-)
+SUBFOLDER = "subfolder"
+_BEGINNING = "beginning"
+SAME_TAKE = "same_take"
+
+#: Before a number, these words only count the files of a person or a camera, as in take2 and IMG_0042.
+_COUNTING = {
+    *("clip", "part", "seg", "segment", "scene", "cut", "take", "trial", "rep", "sample", "c", "r", "t", "v"),
+    *("dji", "dsc", "img", "mov", "movie", "mvi", "vid", "video"),
+}
+_OF_INDIVIDUALS = {*INDIVIDUALS, "sub", "user"}
+_CAMERA = re.compile(r"(cam|camera|view|angle)[a-z]?\d*|left|right|front|frontal|back|rear|side|top")
+#: A blank, a hyphen or an underscore may stand between these words and their number.
+_BEFORE_NUMBER = {*_COUNTING, *_OF_INDIVIDUALS, "cam", "camera", "view", "angle"}
 _COPY = re.compile(r"^copy of |(?: ?\(\d+\)|[ _-]+copy(?: \d+)?)+$")
-#: The day of a date is no number of a clip.
-_DATE = re.compile(r"(?:19|20)\d\d[ ._-][01]\d[ ._-][0-3]\d$")
+_DATE = re.compile(
+    r"(?<!\d)((?:19|20)\d\d)[._-]?([01]\d)[._-]?([0-3]\d)(?:[ t_-](\d\d)[._:h-]?(\d\d)[._:m-]?(\d\d))?"
+)
 #: HMDB51 names a clip after its film, its class and some tags: Crash_stand_f_cm_np1_ri_bad_12.
 _FILM = re.compile(r"(.+)_[^_]+_[a-z]_[cn]m_np\d+_[a-z]+_[a-z]+_\d+")
-#: Cameras and editors put these words before a running number, as in IMG_0042.
-_CAMERA_PREFIXES = ("clip", "dji", "dsc", "img", "mov", "movie", "mvi", "vid", "video")
-#: A name that more than this share of the files have tells them from no others.
-_LARGEST_SHARE = 0.9
+_NUMBERED = re.compile(r"([^\W\d_]+)(\d+)")
+#: The most words that the name of a class is looked for in.
+_LONGEST_CLASS = 5
+#: If this share of the names has as many words, each place in them has a meaning.
+_REGULAR = 0.8
 
 
-def clips_of_recordings(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[list[int]]:
-    """Yield the positions of the files whose names show one recording, for each way of naming them.
+class Rank(IntEnum):
+    """How likely a reading is to be the group. Of two that exclude each other, the lower counts."""
+
+    INDIVIDUAL = 0
+    OTHER = 1
+    #: a running number, such as that of a take
+    COUNTER = 2
+
+
+class _Name(NamedTuple):
+    """A path in lower case, without the names of classes and cameras.
+
+    Attributes:
+        folders: its folders.
+        words: the words of the file's name.
+        numbered: the words such as ``subject03`` in both, by their letters.
+        take: the path with its classes, which all cameras and copies of a take share.
+    """
+
+    folders: list[str]
+    words: list[str]
+    numbered: dict[str, str]
+    take: str
+
+
+class Names:
+    """The paths of some files, without their suffixes; "" stands for one whose name says nothing.
 
     Args:
-        paths: distinct files.
-        labels: the class of each, or "". They only tell a word for a class from the name of a recording.
+        paths: the paths, with ``/``.
+        classes: the names of all classes.
     """
-    stems = [(recording_name(path) if signal_at(path) else path.stem).casefold() for path in paths]
-    originals = [_COPY.sub("", stem) for stem in stems]
-    yield from _members([film[1] if (film := _FILM.fullmatch(stem)) else "" for stem in originals]).values()
 
-    before_class = [
-        stem.rpartition(f"_{label.casefold()}_")[0] if label and not _FILM.fullmatch(stem) else ""
-        for stem, label in zip(originals, labels, strict=True)
-    ]
-    before_number = [_CLIP.sub("", stem) if _is_numbered(stem) else "" for stem in originals]
-    in_folder = [f"{path.parent}/{stem}" for path, stem in zip(paths, originals, strict=True)]
-    class_sizes = Counter(labels)
-    for names in (before_class, before_number, in_folder):
-        for name, members in _members(names).items():
-            classes = Counter(labels[member] for member in members)
-            if _names_recording(name.rpartition("/")[2], classes, class_sizes):
-                yield members
+    def __init__(self, paths: Sequence[str], classes: Collection[str]) -> None:
+        spelt = {"".join(_words(name.casefold())) for name in classes}
+        self._classes = {name for name in spelt if not name.isdecimal()}
+        self._names = [self._parsed(path.casefold()) for path in paths]
+        self.has_films = any(_FILM.fullmatch(path.casefold()) for path in paths)
+
+    def readings(self) -> dict[str, Rank]:
+        """Return the readings that these paths allow, each with its rank."""
+        count = len(self._names)
+        ranks = {}
+        for letters, files in sorted(Counter(key for name in self._names for key in name.numbered).items()):
+            if letters in _OF_INDIVIDUALS:
+                ranks[f"{letters}#"] = Rank.INDIVIDUAL
+            elif 2 * files >= count:  # random names have all kinds of letters before a digit
+                ranks[f"{letters}#"] = Rank.COUNTER if letters in _COUNTING else Rank.OTHER
+        depth = max(len(name.folders) for name in self._names)
+        ranks |= {f"folder{level}": Rank.OTHER for level in range(1, depth + 1)}
+        ranks[_BEGINNING] = ranks[SAME_TAKE] = Rank.OTHER
+
+        lengths = Counter(len(_beginning(name.words)) for name in self._names)
+        length, files = lengths.most_common(1)[0]
+        places = length + 1 if files >= _REGULAR * count else 1
+        is_last = True
+        for place in range(places, 0, -1):
+            words = [name.words[place - 1] for name in self._names if len(name.words) >= place]
+            counters = sum(_is_counter(word) and (is_last or not word.isdecimal()) for word in words)
+            ranks[f"word{place}"] = Rank.COUNTER if 2 * counters >= len(words) else Rank.OTHER
+            is_last = is_last and len(set(words)) < 2
+        return ranks
+
+    def parts(self, reading: str) -> list[str]:
+        """Return what a reading takes from each path, or "" where it finds nothing."""
+        if reading == _BEGINNING:
+            return ["_".join(_beginning(name.words)) for name in self._names]
+        if reading == SAME_TAKE:
+            return [name.take for name in self._names]
+        if reading.endswith("#"):
+            return [name.numbered.get(reading[:-1].casefold(), "") for name in self._names]
+        if reading.startswith("word"):
+            place = int(reading.removeprefix("word"))
+            return ["".join(name.words[place - 1 : place]) for name in self._names]
+        level = int(reading.removeprefix("folder"))
+        return [name.folders[-level] if len(name.folders) >= level else "" for name in self._names]
+
+    def _parsed(self, path: str) -> _Name:
+        *folders, stem = path.split("/")
+        stem = _COPY.sub("", stem)
+        film = _FILM.fullmatch(stem)
+        words = [film[1]] if film else self._telling(stem)
+        in_folders = [self._telling(folder) for folder in folders]
+        numbered: dict[str, str] = {}
+        for word in (word for part in (*in_folders, words) for word in part):
+            if match := _NUMBERED.fullmatch(word):
+                numbered.setdefault(match[1], word)
+        filmed = ["_".join(self._telling(part, keep_classes=True)) for part in (*folders, stem)]
+        take = "/".join(filter(None, filmed)) if (words or is_camera(stem)) and not film else ""
+        return _Name(["_".join(part) for part in in_folders], words, numbered, take)
+
+    def _telling(self, name: str, *, keep_classes: bool = False) -> list[str]:
+        """Return the words of a name without those for cameras and, unless they are kept, for classes."""
+        words = list(_words(name))
+        telling = []
+        while words:
+            lengths = range(min(len(words), _LONGEST_CLASS), 0, -1)
+            length = next((length for length in lengths if "".join(words[:length]) in self._classes), 0)
+            if length:
+                telling += words[:length] if keep_classes else []
+                del words[:length]
+                continue
+            word = words.pop(0)
+            match = _NUMBERED.fullmatch(word)
+            if match and match[1] in self._classes and not keep_classes:
+                telling.append(match[2])
+            elif not _CAMERA.fullmatch(word):
+                telling.append(word)
+        return telling
 
 
-def _is_numbered(stem: str) -> bool:
-    return bool(_CLIP.search(stem)) and not _DATE.search(stem)
+def is_camera(name: str) -> bool:
+    """Return whether a name, such as ``Camera 2`` or ``side_view``, only says from where a take is filmed."""
+    words = _words(name.casefold())
+    return bool(words) and all(map(_CAMERA.fullmatch, words))
 
 
-def _members(names: Sequence[str]) -> dict[str, list[int]]:
-    """Return the positions of each name that occurs several times."""
-    positions = defaultdict(list)
-    for position, name in enumerate(names):
-        positions[name].append(position)
-    return {name: members for name, members in positions.items() if name and len(members) > 1}
+def key_of(part: str) -> str:
+    """Return what the spellings of a part share: ``Subject03`` is ``subject3``."""
+    return without_padding(part.casefold())
 
 
-def _names_recording(name: str, classes: Counter[str], class_sizes: Counter[str]) -> bool:
-    """Return whether a shared beginning is a recording's, and no word for a camera or for a class.
+@lru_cache(maxsize=1024)  # the folders recur
+def _words(name: str) -> tuple[str, ...]:
+    """Split a name in lower case. A date and a time are a word each, and ``s1t2`` is two."""
+    name = _DATE.sub(lambda date: f" {''.join(date.groups('')[:3])} {''.join(date.groups('')[3:])} ", name)
+    words: list[str] = []
+    for word in re.findall(r"[^\W_]+", name):
+        if word.isdecimal() and words and words[-1] in _BEFORE_NUMBER:
+            words[-1] += word
+        elif not _NUMBERED.sub("", word):
+            words += [match[0] for match in _NUMBERED.finditer(word)]
+        else:
+            words.append(word)
+    return tuple(words)
 
-    Args:
-        name: the beginning.
-        classes: the number of its files in each class; "" counts those without a label.
-        class_sizes: likewise of all files.
-    """
-    labels = classes.keys() - {""}
-    if name in _CAMERA_PREFIXES or classes.total() > _LARGEST_SHARE * class_sizes.total():
-        return False
-    if len(labels) > 1:
-        return True
-    if name in map(str.casefold, labels):
-        return False
-    if classes[""]:  # without all labels, `walk_001` differs from `rec1_001` only by its lack of a number
-        return any(map(str.isdigit, name))
-    (label,) = labels
-    return classes[label] <= _LARGEST_SHARE * class_sizes[label]
+
+def _is_counter(word: str) -> bool:
+    match = _NUMBERED.fullmatch(word)
+    return word.isdecimal() or bool(match and match[1] in _COUNTING)
+
+
+def _beginning(words: list[str]) -> list[str]:
+    """Return the words before a name's last counter, as in ``rec1_003``, ``rec1-part2`` and ``rec1_b``."""
+    is_lettered = len(words) > 1 and len(words[-1]) == 1 and words[-2][-1].isdecimal()
+    return words[:-1] if words and (is_lettered or _is_counter(words[-1])) else words
+
+
+def reading_in_words(reading: str) -> str:
+    """Return what the files of a group share under a reading, with its name."""
+    if reading.endswith("#"):
+        return f"the number after '{reading[:-1]}' ({reading})"
+    words = {
+        SUBFOLDER: "the folder below their class",
+        _BEGINNING: "the beginning of their names",
+        SAME_TAKE: "their path but for the camera",
+        "word": "a word of their names",
+        "folder": "a folder",
+    }
+    return f"{words[reading.rstrip(string.digits)]} ({reading})"

@@ -1,4 +1,4 @@
-"""Chooses the test videos that have the fewest clips of their scene in the training."""
+"""Offers the dealer first those videos that have the fewest clips of their scene among the others."""
 
 import math
 from collections import Counter, defaultdict
@@ -17,95 +17,61 @@ _SIGNIFICANT = 3
 #: This share of the consecutive pairs is then taken to come from one recording.
 _LINKED_SHARE = 0.7
 
+Labels = tuple[str, ...]
+"""The classes of a clip, the rarest first; none if it is not labelled."""
 
-class _Candidate(NamedTuple):
-    """A cluster that could be tested.
+
+class Candidate(NamedTuple):
+    """Some whole groups that could be tested together.
 
     Attributes:
-        cost: its ties to other videos, per video. The lowest is tested first.
-        members: a list that begins with its videos. It grows when the cluster is joined with others.
-        length: the number of its videos.
-        classes: the number of its videos in each class.
+        members: a list that begins with their videos. It grows when their cluster is joined with others.
+        length: the number of their videos.
+        classes: the number of their videos in each class.
     """
 
-    cost: float
     members: list[int]
     length: int
     classes: Counter[str]
 
 
-def choose_by_scenes(
-    looks_ND: np.ndarray, labels: Sequence[str], groups: Sequence[int], share: float
-) -> set[int]:
-    """Choose whole groups to test.
+def candidates_by_scenes(
+    colours_ND: np.ndarray, labels: Sequence[Labels], groups: Sequence[Sequence[int]]
+) -> list[Candidate]:
+    """Return clusters of groups, those with the weakest ties to other videos first.
 
-    Clusters grow by single linkage, up to half of a class. Each class tests the clusters with the weakest
-    ties to other videos. Ties are counted per video, so a large recording is chosen as readily as a lone
-    clip.
+    Clusters grow by single linkage, up to half of a class. Ties are counted per video, so a large recording
+    is chosen as readily as a lone clip.
 
     If clips are numbered in the order in which they were cut, consecutive ones come from one recording even
-    where the colours do not show it. The last runs of consecutive clips are then tested.
+    where the colours do not show it. The last runs of consecutive clips then come first.
 
     Args:
-        looks_ND: the :func:`colour_histogram` of each video, sorted by name.
-        labels: their classes. An unlabelled video is tested only as part of a cluster.
-        groups: for each video, the index of the video that represents its group.
-        share: the share of each class to test.
-
-    Returns:
-        The indices of the videos to test.
+        colours_ND: the :func:`~cocon.datasets.scenes.colour_histogram` of each video, sorted by name.
+        labels: their classes.
+        groups: the labelled videos of each group.
     """
-    pairs = neighbours(looks_ND, np.unique(labels, return_inverse=True)[1])
-    sizes = Counter(filter(None, labels))
-    clusters = _Clusters(labels, groups, pairs, sizes)
+    videos = [video for video, own in enumerate(labels) if own]
+    looks_ND = colours_ND[videos]
+    strata = [labels[video][0] for video in videos]
+    distances = neighbours(looks_ND, np.unique(strata, return_inverse=True)[1])
+    pairs = {(videos[a], videos[b]): distance for (a, b), distance in distances.items()}
+    clusters = _Clusters(labels, groups, pairs)
     closest = sorted(pairs, key=pairs.__getitem__)
     for pair in closest:
         if pairs[pair] < SAME_SCENE:
             clusters.join(*pair)
-    if _are_named_in_order(looks_ND, labels):
-        for pair in _consecutive_pairs(looks_ND, labels):
-            clusters.join(*pair)
-        candidates = [
-            clusters.candidate(root)._replace(cost=-float(min(members)))
-            for root, members in clusters.members.items()
-        ]
+    if _are_named_in_order(looks_ND, strata):
+        for a, b in _consecutive_pairs(looks_ND, strata):
+            clusters.join(videos[a], videos[b])
+        offers = [(-float(min(clusters.members[root])), clusters.offer(root)[1]) for root in clusters.members]
     else:
-        candidates = [clusters.candidate(root) for root in clusters.members]
+        offers = [clusters.offer(root) for root in clusters.members]
         for a, b in closest:
             if clusters.join(a, b):
-                candidates.append(clusters.candidate(clusters.root[a]))
-
-    def priority(candidate: _Candidate) -> tuple[bool, float, int]:
-        """Put videos that cannot be decoded last. Among equals, prefer the last names."""
-        first = candidate.members[0]
-        return not looks_ND[first].any(), round(candidate.cost, 6), -first
-
-    return _choose_tested(sorted(candidates, key=priority), labels, share)
-
-
-def _choose_tested(candidates: Sequence[_Candidate], labels: Sequence[str], share: float) -> set[int]:
-    """Take clusters in the given order until each class has about its share of test videos."""
-    sizes = Counter(filter(None, labels))
-    wanted = {label: max(1, round(size * share)) for label, size in sizes.items()}
-    tested: set[int] = set()
-    counts = Counter[str]()
-    # At first no class gets much more than its share; then those with far too few take what they can get.
-    for min_factor, max_factor in ((1.0, 1.0), (0.5, 2.0), (0.0, math.inf)):
-        limits = {}
-        for label, size in sizes.items():
-            slack = 1 if size > 7 else 0
-            limits[label] = min(max_factor * wanted[label] + slack, size - 1)
-        for _, members, length, classes in candidates:
-            if all(counts[label] >= max(1, min_factor * wanted[label]) for label in classes):
-                continue  # its classes have enough
-            if any(count > max_factor * wanted[label] + 1 for label, count in classes.items()):
-                continue  # it is too large
-            new_videos = [video for video in members[:length] if video not in tested]
-            new_counts = Counter(labels[video] for video in new_videos if labels[video])
-            if all(counts[label] + count <= limits[label] for label, count in new_counts.items()):
-                tested.update(new_videos)
-                counts += new_counts
-    return tested
+                offers.append(clusters.offer(clusters.root[a]))
+    offers.sort(key=lambda offer: (round(offer[0], 6), -offer[1].members[0]))  # among equals, the last names
+    return [candidate for _, candidate in offers]
 
 
 def _are_named_in_order(looks_ND: np.ndarray, labels: Sequence[str]) -> bool:
@@ -131,25 +97,23 @@ def _consecutive_pairs(looks_ND: np.ndarray, labels: Sequence[str]) -> list[tupl
 class _Clusters:
     """Disjoint sets of videos, each with the weight of the pairs that lead out of it."""
 
-    def __init__(
-        self, labels: Sequence[str], groups: Sequence[int], pairs: Pairs, sizes: Counter[str]
-    ) -> None:
-        self.root = list(groups)
-        self._sizes = sizes
-        self.members: dict[int, list[int]] = defaultdict(list)
-        self._classes: dict[int, Counter[str]] = defaultdict(Counter)
+    def __init__(self, labels: Sequence[Labels], groups: Sequence[Sequence[int]], pairs: Pairs) -> None:
+        self.members = {videos[0]: list(videos) for videos in groups}
+        self.root = {video: root for root, videos in self.members.items() for video in videos}
+        self._sizes = Counter(label for own in labels for label in own)
+        self._classes = {
+            root: Counter(label for video in videos for label in labels[video])
+            for root, videos in self.members.items()
+        }
         self._ties: dict[int, list[tuple[int, float]]] = defaultdict(list)
         self._outgoing_weight: dict[int, float] = defaultdict(float)
-        for video, (root, label) in enumerate(zip(groups, labels, strict=True)):
-            self.members[root].append(video)
-            self._classes[root].update([label] if label else [])
         for (a, b), distance in pairs.items():
-            if groups[a] == groups[b]:
+            if self.root[a] == self.root[b]:
                 continue
             weight = math.exp(-_DECAY * distance)
             for video, other in ((a, b), (b, a)):
                 self._ties[video].append((other, weight))
-                self._outgoing_weight[groups[video]] += weight
+                self._outgoing_weight[self.root[video]] += weight
 
     def join(self, a: int, b: int) -> bool:
         """Join the clusters of two videos, unless they are one, or would hold more than half of a class."""
@@ -168,9 +132,8 @@ class _Clusters:
             self.root[video] = large
         return True
 
-    def candidate(self, root: int) -> _Candidate:
-        """Return the current state of a cluster."""
+    def offer(self, root: int) -> tuple[float, Candidate]:
+        """Return a cluster's ties to other videos, per video, and its current state."""
         members = self.members[root]
-        return _Candidate(
-            self._outgoing_weight[root] / len(members), members, len(members), self._classes[root]
-        )
+        candidate = Candidate(members, len(members), self._classes[root])
+        return self._outgoing_weight[root] / len(members), candidate

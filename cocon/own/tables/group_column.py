@@ -19,11 +19,11 @@ _KINDS = (
     "volunteer speaker player athlete dancer driver worker surgeon student child infant baby mouse mice rat "
     "pup monkey macaque marmoset dog cow calf pig sheep goat horse rabbit bird fish zebrafish larva fly bee"
 )
+_PERSONS = "subject participant person individual patient animal performer actor signer subjects participants"
+#: The words for who is seen, in the titles of columns and in the names of files.
+INDIVIDUALS = f"{_PERSONS} subj pid {_KINDS}".split()
 #: The titles of a column that says who is seen. Here and below, the first that a table has counts.
-_INDIVIDUALS = _titles(
-    f"subject participant person individual patient animal performer actor signer subjects participants subj "
-    f"pid {_KINDS}"
-)
+_INDIVIDUALS = _titles(" ".join(INDIVIDUALS))
 #: Such a column may also say who has labelled a row, so it counts only if each video has one user.
 USERS = _titles("user users")
 _GROUPS = _titles("group groups grp")

@@ -13,20 +13,18 @@ from cocon.datasets.frame_folders import review_numbering
 from cocon.datasets.known.files import KnownFiles
 from cocon.datasets.known.ledger import knows_its_files, read_known_files
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TEST, TRAIN, Video, videos_of
+from cocon.datasets.manifest import TEST, TRAIN, videos_of
 from cocon.datasets.splits import role_in
-from cocon.datasets.unlabelled import has_classes
 from cocon.errors import DatasetError
 from cocon.own.known.comparison import Comparison
 from cocon.own.known.refusals import refuse_former_names
+from cocon.own.split.account import groups_in_words
 from cocon.own.split.contents import Contents
-from cocon.own.split.grouping import joining_files
 from cocon.own.split.seen import Relatives
 from cocon.own.workflow.moved_folder import follow_moved_folder
 from cocon.registry.forms import CLIPS
 from cocon.text.messages import report
 from cocon.text.terminal import printable
-from cocon.text.words import listed
 from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.records.times import ResultTimes
 
@@ -49,8 +47,8 @@ class OwnLists(VideoLists):
         settings = self.config.datasets[dataset]
         self._compare(dataset, listing)
         super()._review(dataset, listing)
-        if settings.kind == "folder" and settings.form == CLIPS:
-            _say_why_untested(settings, listing.videos)
+        if line := groups_in_words(listing.rows):
+            report(log, printable(line))
         for view, files in listing.second_videos.items():
             review_numbering(settings, list(files.values()), view)
         if settings.observed and settings.form == CLIPS:
@@ -131,22 +129,6 @@ class OwnLists(VideoLists):
                     relatives += self._relatives(dataset, source).among(tested, learned)
             seen[split] = {video.id for video in relatives}
         return seen
-
-
-def _say_why_untested(settings: Dataset, videos: Sequence[Video]) -> None:
-    """Name what has joined the groups, if classes of several labelled clips have no test."""
-    labelled = [video for video in videos if video.label]
-    is_tested = any(TEST in video.splits.values() for video in labelled)
-    if is_tested or len(labelled) < len(videos) or not has_classes(videos):
-        return
-    if pairs := joining_files(settings, videos):
-        examples = listed((f"{a.id} = {b.id}" for a, b in pairs), 3, quoted=False)
-        cause = f"copies or shared files join their groups: {examples}. Keep one file of each"
-    elif len(groups := {video.group for video in videos}) == 1:
-        cause = f"all are in the group '{min(groups)}'. If they are unrelated, say so in a column 'group'"
-    else:
-        return
-    log.warning("no clip is tested, and %s", printable(cause))
 
 
 def _review_observed_views(settings: Dataset, listing: Listing) -> None:

@@ -15,7 +15,9 @@ from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.unlabelled import takes_any_table
 from cocon.own.folder.followed_table import TableUpdate
 from cocon.own.folder.following import is_followed
+from cocon.own.known.file_table import note_file_rows
 from cocon.own.known.refusals import refuse_likely_mistakes
+from cocon.own.split.account import refuse_without_test
 from cocon.own.workflow.lists import OwnLists
 from cocon.registry.views import view_named
 from cocon.text.terminal import printable
@@ -24,6 +26,7 @@ from cocon.wiring.reruns import Reruns
 from cocon.workflow.checks.locks import RunLocks
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
+from cocon.workflow.records.lists import errors_named
 from cocon.workflow.records.moved import hand_over_frames
 from cocon.workflow.records.retraining import RetrainingThreshold, forget_pretrained_clips
 from cocon.workflow.stages.pretrained_clips import threshold_of_job
@@ -49,13 +52,22 @@ class OwnFolders(Follower):
         return threshold.excused(self._project.records.settings(job)) if threshold else ()
 
     def check(self) -> None:
-        """Stop at changes of the files that are seldom meant, unless the user has forced their listing."""
+        """Stop if nothing is left to test, and at changes that are seldom meant, unless these are forced."""
         lists = self._project.lists
+        for dataset, section in self._folders():
+            with errors_named(dataset):
+                refuse_without_test(section, lists.listing(dataset).videos)
         assert isinstance(lists, OwnLists)
         for dataset, comparison in sorted(lists.comparisons.items()):
             is_meant = self._reruns.is_forced(["index"], [self._project.paths.manifest(dataset)])
             if dataset in self._reruns.datasets and not is_meant:
                 refuse_likely_mistakes(comparison)
+
+    def _folders(self) -> list[tuple[str, FolderDataset]]:
+        """Return the user's data sets among those of the plan, with their names."""
+        names = sorted(set(map(self._config.original_of, self._reruns.datasets)))
+        sections = ((name, self._config.datasets[name]) for name in names)
+        return [(name, section) for name, section in sections if isinstance(section, FolderDataset)]
 
     def after_planning(self, *, is_real_run: bool) -> None:
         """Say what follows from the changes, and update the tables."""
@@ -81,9 +93,8 @@ class OwnFolders(Follower):
 
     def _update_tables(self, is_real_run: bool) -> None:
         """Write the tables that follow their folders, as the plan has read them. A dry run only warns."""
-        for dataset in sorted(self._reruns.datasets):
-            section = self._config.datasets[dataset]
-            if not isinstance(section, FolderDataset) or not is_followed(section):
+        for dataset, section in self._folders():
+            if not is_followed(section):
                 continue
             update = TableUpdate(section)
             if update.is_needed and is_real_run:
@@ -122,7 +133,10 @@ class OwnFolders(Follower):
                 hand_over_frames(path, videos, sources, self._project.contents(dataset))
 
     def save(self) -> None:
-        """Store which clips each pretraining has, so that later runs can tell how many have changed."""
+        """Store what each file is, and which clips each pretraining has, so that later runs tell changes."""
+        for dataset, section in self._folders():
+            with reading_of(section).applied():
+                note_file_rows(section, self._project.lists.listing(dataset))
         dag = self._workflow.dag
         for dataset in self._reruns.datasets:
             if not os.path.exists(self._project.paths.training_videos(dataset)):

@@ -5,7 +5,6 @@ import math
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
 from operator import attrgetter
 from pathlib import Path
 
@@ -25,9 +24,10 @@ from cocon.files.absent_videos import is_absent
 from cocon.own.known.refusals import naming_moved_files
 from cocon.own.partners.cameras import second_chunks
 from cocon.own.partners.observed import observed_files, with_own_files
+from cocon.own.split.clips import Clip
 from cocon.own.split.contents import Contents
-from cocon.own.split.grouping import Clip, Known, joining_files
-from cocon.own.split.steps import deal_as_configured, split_clips
+from cocon.own.split.grouping import joining_files
+from cocon.own.split.steps import split_clips
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
 from cocon.text.words import counted
@@ -191,8 +191,8 @@ def _list_recordings(settings: FolderDataset) -> Untrimmed:
     if set_aside.tested and not settings.folds:
         ranges = measured.ranges_with_roles(ranges, set_aside)
     elif ranges and not table.has_split:
-        clips = [Clip(row, Known.GIVEN if table.has_groups else Known.NOTHING) for row in ranges]
-        ranges = _without_leaks(split_clips(settings, clips, partial(deal_as_configured, settings)))
+        clips = [Clip(row, table.has_groups or row.group != range_of(row.id)[0]) for row in ranges]
+        ranges = _without_leaks(split_clips(settings.model_copy(update={"group_by": ()}), clips))
     splits = splits_of([*ranges, *table.rows]) or ["1"]
     sampled = {name: [chunk for chunk in chunks[name] if chunk.id in budget.pretrained] for name in chunks}
     unseen = measured.unseen_times(set_aside, table_events, table.rows, splits)

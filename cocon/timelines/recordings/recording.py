@@ -8,13 +8,16 @@ from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import extent_of, within
+from cocon.datasets.label_sets import SEPARATOR
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
+from cocon.own.known.file_table import with_last_run
 from cocon.own.partners.cameras import without_second_videos
+from cocon.own.split.clips import Clip
 from cocon.own.split.contents import Contents
-from cocon.own.split.grouping import Clip, Known, joined_groups
-from cocon.own.split.steps import grouped_videos
+from cocon.own.split.grouping import joined_groups
+from cocon.own.split.steps import group_clips
 from cocon.own.tables.layout import layout_to_train, other_files
 from cocon.signals.finding import is_overlay
 from cocon.signals.recordings import recording_id, signals_below
@@ -89,16 +92,36 @@ def with_joined_groups(settings: FolderDataset, recordings: Mapping[str, Recordi
     """Give one group to the rows of all recordings that belong together, so that no fold divides them."""
     videos = rows_of(recordings.values())
     has_test = any(TEST in row.splits.values() for row in videos)  # then nothing is guessed
-    clips = [Clip(row, Known.GIVEN if has_test or row.group != row.id else Known.NOTHING) for row in videos]
-    contents = Contents(settings, videos)
-    groups = joined_groups(grouped_videos(settings, clips, contents), contents)
+    guessed = {}
+    if not has_test:
+        clips = [_as_clip(recording) for recording in recordings.values()]
+        guessed = {
+            video.id: video for video in group_clips(settings, with_last_run(settings, clips), several=True)
+        }
+
+    def with_guess(row: Video) -> Video:
+        guess = guessed.get(row.id) if row.group == row.id else None
+        return replace(row, group=guess.group, grouped_by=guess.grouped_by) if guess else row
+
+    videos = list(map(with_guess, videos))
+    groups = joined_groups(videos, Contents(settings, videos))
     new_groups = {video.group: group for video, group in zip(videos, groups, strict=True)}
     joined = {}
     for name, recording in recordings.items():
-        rows = [replace(row, group=new_groups[row.group]) for row in recording.rows]
-        video = replace(recording.video, group=new_groups[name]) if not rows else recording.video
-        joined[name] = replace(recording, video=video, rows=rows)
+        rows = [
+            replace(row, group=new_groups[row.group])
+            for row in map(with_guess, recording.rows or [recording.video])
+        ]
+        joined[name] = replace(recording, rows=rows) if recording.rows else replace(recording, video=rows[0])
     return joined
+
+
+def _as_clip(recording: Recording) -> Clip:
+    """Return a recording as one clip, which has the classes of all its events."""
+    video = recording.video
+    group = next((row.group for row in recording.rows if row.group != row.id), "")
+    label = SEPARATOR.join(sorted({row.label for row in recording.marked}))
+    return Clip(replace(video, label=label, group=group or video.id), has_group=bool(group))
 
 
 def length(span: Span | None) -> float:

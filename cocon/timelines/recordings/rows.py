@@ -5,7 +5,7 @@ import os
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
@@ -13,10 +13,11 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role
 from cocon.datasets.ranges import check_ends
 from cocon.errors import DatasetError
 from cocon.own.folder import listing as folder
+from cocon.own.folder.levels import roles_in_paths
 from cocon.own.labels.cells import combined_labels
 from cocon.own.labels.rows import spell_alike
 from cocon.own.split.links import connected
-from cocon.own.tables.columns import Row, read_rows
+from cocon.own.tables.columns import Row, read_rows, split_number
 from cocon.own.tables.group_column import column_of_persons, without_padding
 from cocon.own.tables.layout import layout_to_train, of_recordings
 from cocon.text.words import look_alike
@@ -28,6 +29,8 @@ from cocon.timelines.recordings.readings import annotations_of
 from cocon.video import Span
 
 _WHOLE = Span(0.0, math.inf)
+#: The label of every row while folders are read: a recording can be tested whatever its classes are.
+_ANY_EVENT = "event"
 
 
 class Rows(NamedTuple):
@@ -69,6 +72,8 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
                 "video": names.match(row["video"], where) or row["video"],
                 "label": as_meant(row["label"]),
             }
+    if not (settings.folds or "split" in columns or any(map(split_number, columns))):
+        columns = _with_split_of_folders(columns, cells)
     column_of = folder.columns_of_splits(settings, columns)
     for column in ("label", "group"):
         spell_alike(cells, column, settings.table)
@@ -92,6 +97,17 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
     words = Counter(row.get(column_of["1"], "") for _, row in cells)
     without_split = words[""] if has_split and TRAIN in map(role_of, words) else 0
     return Rows(rows, has_split, "group" in columns, opinions, without_split)
+
+
+def _with_split_of_folders(columns: list[str], cells: Sequence[Row]) -> list[str]:
+    """Give the rows the roles of folders such as train and test, if there are any, and return the columns."""
+    paths = [PurePosixPath(row["video"].replace("\\", "/")) for _, row in cells]
+    roles = roles_in_paths(paths, [_ANY_EVENT] * len(paths)) if paths else []
+    if TEST not in roles:
+        return columns
+    for (_, row), role in zip(cells, roles, strict=True):
+        row["split"] = TRAIN if role is None else role or "none"
+    return [*columns, "split"]
 
 
 def has_times(settings: FolderDataset) -> bool:

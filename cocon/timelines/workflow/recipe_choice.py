@@ -15,7 +15,7 @@ from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
-from cocon.own.folder.folder_table import table_from_folder
+from cocon.own.folder.folder_table import clips_in_folder
 from cocon.own.partners.observed import with_own_files
 from cocon.own.setup.recipe_choice import Choice, keys_of_crops
 from cocon.own.setup.subjects import Subjects
@@ -47,10 +47,10 @@ def sign_of_recordings(section: FolderDataset) -> str:
     if has_times(section):
         return "the table has times"
     try:
-        # A listing would announce a split by names, which the table of the clips then replaces.
-        if not section.table and table_from_folder(section.videos).labels:
-            return ""
-        videos = list_videos(section.model_copy(update={"use_unlabelled": True, "auto_split": True}))
+        if section.table:
+            videos = list_videos(section.model_copy(update={"use_unlabelled": True, "auto_split": True}))
+        else:
+            videos = [clip.video for clip in clips_in_folder(section.videos)]
     except DatasetError:  # their listing reports it
         return ""
     if any(video.label for video in videos):

@@ -6,19 +6,23 @@ import pytest
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 from cocon.own.folder.folder_table import FolderTable, table_from_folder
-from cocon.own.split.dealing import deal_splits
+from cocon.own.split.dealing import groups_to_test
 from cocon.signals.recordings import as_recordings, files_in
 from tests.datasets.cases import put, section
 
 
-def table_of(folder: Path, *names: str, is_written: bool = False) -> FolderTable:
+def table_of(folder: Path, *names: str) -> FolderTable:
     for name in names:
         put(folder / name)
-    return table_from_folder(folder, is_written=is_written)
+    return table_from_folder(folder)
 
 
 def rows_of(table: FolderTable) -> list[tuple[str, str, str]]:
     return [(row.video, row.label, row.split) for row in table.rows]
+
+
+def untested(table: FolderTable) -> set[str]:
+    return set(table.labels) - {row.label for row in table.rows if row.split == "test"}
 
 
 def test_the_folders_are_the_classes_and_the_last_videos_are_tested(tmp_path: Path) -> None:
@@ -28,8 +32,8 @@ def test_the_folders_are_the_classes_and_the_last_videos_are_tested(tmp_path: Pa
         (name, name.partition("/")[0], "test" if "10" in name else "train") for name in names
     ]
     assert table.labels == ("run", "walk")
-    assert table.rows[0].group == "run/clip1"
-    assert (table.split_by_folders, table.every_video_alone, table.without_test) == (False, True, ())
+    assert table.rows[0].group == "clip1", "the number may be that of a person"
+    assert not table.is_split
     assert table_from_folder(tmp_path) == table
 
 
@@ -45,7 +49,7 @@ def test_folders_of_roles_are_the_splits(tmp_path: Path, layout: str) -> None:
     }
     table = table_of(tmp_path, *wanted)
     assert {row.video: (row.label, row.split) for row in table.rows} == wanted
-    assert table.split_by_folders
+    assert table.is_split
 
 
 def test_validation_videos_are_tested_where_no_others_are(tmp_path: Path) -> None:
@@ -64,7 +68,7 @@ def test_validation_videos_are_tested_where_no_others_are(tmp_path: Path) -> Non
 def test_a_class_may_have_the_name_of_a_role(tmp_path: Path) -> None:
     table = table_of(tmp_path, *(f"{label}/{n}.mp4" for label in ("bus", "train") for n in "12"))
     assert table.labels == ("bus", "train")
-    assert not table.split_by_folders
+    assert not table.is_split
 
 
 @pytest.mark.parametrize(
@@ -80,7 +84,6 @@ def test_groups_are_never_divided(tmp_path: Path, name: str) -> None:
     table = table_of(tmp_path, *names)
     expected = {(f"g{group}", "test" if group > 10 else "train") for group in range(5, 13)}
     assert {(row.group, row.split) for row in table.rows} == expected
-    assert not table.every_video_alone
 
 
 @pytest.mark.parametrize(("larger", "smaller"), [("rec1", "rec2"), ("anna", "ben")])
@@ -89,13 +92,13 @@ def test_a_recording_that_gives_most_of_a_class_is_not_divided(
 ) -> None:
     stems = [*(f"{larger}_{n}" for n in range(7)), *(f"{smaller}_{n}" for n in range(3))]
     names = [f"{label}/{stem}.mp4" for label in ("sit", "walk") for stem in stems]
-    table = table_of(tmp_path, *names, f"rare/{larger}_7.mp4", f"rare/{larger}_8.mp4", is_written=True)
+    table = table_of(tmp_path, *names, f"rare/{larger}_7.mp4", f"rare/{larger}_8.mp4")
     tested = {row.video for row in table.rows if row.split == "test" and row.label != "rare"}
     assert tested == {name for name in names if smaller in name}
 
 
 @pytest.mark.parametrize("suffix", [".csv", "DLC_resnet50_miceshuffle1_5.csv"])
-@pytest.mark.parametrize(("stem", "groups"), [("rec{rec}_00{n}", 3), ("{label}_{rec}{n}", 30)])
+@pytest.mark.parametrize(("stem", "groups"), [("rec{rec}_00{n}", 3), ("{label}_{rec}{n}", 15)])
 def test_tracks_are_grouped_by_their_names_and_not_decoded(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stem: str, groups: int, suffix: str
 ) -> None:
@@ -104,11 +107,9 @@ def test_tracks_are_grouped_by_their_names_and_not_decoded(
         name = f"{label}/{stem.format(label=label, rec=rec, n=n)}{suffix}"
         put(tmp_path / name, name)
     with as_recordings(files_in(tmp_path, 25)):
-        table = table_from_folder(tmp_path, is_written=True)
+        table = table_from_folder(tmp_path)
     assert len({(row.group, row.split) for row in table.rows}) == groups
-    assert not table.without_test
-    said = "one recording stay in one split: 3 groups by names." if groups == 3 else "may be on both sides"
-    assert said in table.describe(Path("t.csv"))
+    assert not untested(table)
 
 
 def test_the_smaller_recording_of_a_sensor_is_tested_whatever_its_name(tmp_path: Path) -> None:
@@ -116,16 +117,14 @@ def test_the_smaller_recording_of_a_sensor_is_tested_whatever_its_name(tmp_path:
     for label, stem in product(("sit", "walk"), stems):
         put(tmp_path / f"{label}/{stem}.csv", label + stem)
     with as_recordings(files_in(tmp_path, 25)):
-        rows = table_from_folder(tmp_path, is_written=True).rows
+        rows = table_from_folder(tmp_path).rows
     assert {(Path(row.video).name[:4], row.split) for row in rows} == {("rec1", "test"), ("rec2", "train")}
 
 
-def test_a_recording_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -> None:
+def test_recordings_that_would_leave_no_class_its_quarter_are_no_groups(tmp_path: Path) -> None:
     pairs = ["a/rec1", "a/rec2", "b/rec2", "b/rec3", "c/rec1", "c/rec3"]
-    table = table_of(tmp_path, *(f"{pair}_{n}.mp4" for pair in pairs for n in range(4)), is_written=True)
-    assert len({(Path(row.video).name[:4], row.split) for row in table.rows}) == 3
-    assert table.labels == ("a", "b", "c")
-    assert len(table.without_test) == 1
+    table = table_of(tmp_path, *(f"{pair}_{n}.mp4" for pair in pairs for n in range(4)))
+    assert sorted(row.label for row in table.rows if row.split == "test") == list("aabbcc")
 
 
 @pytest.mark.parametrize(
@@ -138,8 +137,8 @@ def test_the_word_before_a_running_number_is_no_recording(tmp_path: Path, name: 
         for label in ("sit", "walk")
         for n, stem in enumerate(stems)
     ]
-    table = table_of(tmp_path, *names, is_written=True)
-    assert table.every_video_alone
+    table = table_of(tmp_path, *names)
+    assert len({(row.label, row.group) for row in table.rows}) == 40
     assert sum(row.split == "test" for row in table.rows) == 10
 
 
@@ -148,13 +147,9 @@ def test_a_person_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -> N
     table = table_of(
         tmp_path, *(f"{pair}/{n}.mp4" for pair in pairs for n in "xy"), "one/9/x.mp4", "one/9/y.mp4"
     )
-    assert {(row.group, row.split) for row in table.rows if row.label} == {
-        ("1", "train"),
-        ("2", "test"),
-        ("3", "train"),
-    }
-    assert table.labels == ("a", "b", "c")
-    assert table.without_test == ("c", "one")
+    sides = {(row.group, row.split) for row in table.rows}
+    assert sides == {("1", "train"), ("2", "train"), ("3", "test"), ("9", "train")}
+    assert untested(table) == {"a", "one"}
 
 
 @pytest.mark.parametrize("names", [("a.mp4", "b.mp4"), ("walk/a.mp4", "walk/b.mp4"), ("a.mp4", "walk/b.mp4")])
@@ -242,10 +237,14 @@ def test_a_test_folder_may_lie_among_the_classes(tmp_path: Path) -> None:
     ]
 
 
-@pytest.mark.parametrize(("spare_rare", "tested"), [(False, {10, 11, 12}), (True, {8, 11, 12})])
-def test_the_frequent_class_need_not_take_most_groups_of_a_rare_one(
-    spare_rare: bool, tested: set[int]
-) -> None:
+def test_the_frequent_class_does_not_take_most_groups_of_a_rare_one() -> None:
     persons = [*range(1, 13), *range(9, 13)]
-    roles = deal_splits(list(map(str, persons)), ["walk"] * 12 + ["fall"] * 4, spare_rare=spare_rare)
-    assert {person for person, role in zip(persons, roles, strict=True) if role == "test"} == tested
+    assert groups_to_test(persons, [("walk",)] * 12 + [("fall",)] * 4) == {7, 8, 12}
+
+
+def test_clips_without_a_class_may_have_a_folder(tmp_path: Path) -> None:
+    table = table_of(
+        tmp_path, *(f"{folder}/{folder[-1]}{n}.mp4" for folder in ("a", "b", "_unlabeled") for n in "1234")
+    )
+    assert table.labels == ("a", "b")
+    assert {row.label for row in table.rows if row.video.startswith("_")} == {""}

@@ -48,7 +48,7 @@ def move(source: str, target: str) -> None:
 
 def first_run(names: Iterable[str] = TWO_CLASSES) -> dict[str, tuple[str, str, str]]:
     add(*names)
-    table_from_folder(VIDEOS, is_written=True).write(TABLE)
+    table_from_folder(VIDEOS).write(TABLE)
     start_following(SECTION)
     return run()
 
@@ -84,7 +84,7 @@ def test_new_tracks_join_the_recording_that_their_names_give() -> None:
 
     track(1, 2, 3, clips=[0, 1])
     with with_own_files(settings):
-        table_from_folder(VIDEOS, is_written=True).write(TABLE)
+        table_from_folder(VIDEOS).write(TABLE)
     start_following(settings)
     track(1, 2, 3, 4, clips=[2, 3, 4])
     TableUpdate(settings).write()
@@ -114,6 +114,7 @@ def test_clips_that_come_one_by_one_keep_the_share_of_the_test() -> None:
 
 def test_a_new_clip_has_the_split_of_its_person_and_a_copy_that_of_its_original() -> None:
     before = first_run(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd")
+    film(VIDEOS / "run/d/1.mp4", "what a copy is known by")
     assert before["run/d/1"] == ("run", "test", "d")
     add("run/d/2", "sit/d/1", "sit/a/1")
     shutil.copy(VIDEOS / "run/d/1.mp4", VIDEOS / "run/copy.mp4")
@@ -181,16 +182,16 @@ def test_a_group_whose_split_the_user_has_edited_stays_as_it_is() -> None:
     assert run() == before | {"run/a/1": ("run", "test", "a")}
 
 
-def test_a_renamed_person_stays_in_a_group_that_others_are_in() -> None:
-    add(*(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd"))
-    table_from_folder(VIDEOS, is_written=True).write(TABLE)
-    edit(",b\n", ",a\n")  # as if they showed one scene
-    start_following(SECTION)
+def test_a_renamed_person_gets_her_new_name_and_keeps_her_side() -> None:
+    first_run(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd")
     for label in ("run", "walk"):
-        move(f"{label}/a", f"{label}/anna")
-        move(f"{label}/c", f"{label}/carl")
+        move(f"{label}/a", f"{label}/zoe")
+        move(f"{label}/d", f"{label}/anna")
     after = run()
-    assert [after[f"run/{person}/1"][2] for person in ("anna", "b", "carl")] == ["a", "a", "carl"]
+    assert [after[f"run/{person}/1"][1:] for person in ("anna", "zoe")] == [
+        ("test", "anna"),
+        ("train", "zoe"),
+    ]
 
 
 def test_folders_that_were_taken_for_splits_become_classes_and_their_persons_whole() -> None:
@@ -344,6 +345,7 @@ def test_a_clip_that_is_left_out_stays_so_after_a_move_and_without_its_row() -> 
 def test_a_copy_of_a_clip_that_is_left_out_is_left_out() -> None:
     first_run()
     edit("run/r0.mp4,run,train", "run/r0.mp4,run,none")
+    film(VIDEOS / "run/r0.mp4", "what a copy is known by")
     shutil.copy(VIDEOS / "run/r0.mp4", VIDEOS / "run/copy.mp4")
     assert run()["run/copy"][1] == ""
 
@@ -390,4 +392,4 @@ def test_a_name_from_the_table_outlasts_a_wrong_layout_and_no_class_stays_a_grou
         move(f"day2/{label}/late.mp4", f"{label}/late.mp4")
     after = run()
     assert after.items() > before.items()
-    assert after["walk/late"][::2] == ("Walking", "walk/late")
+    assert after["walk/late"][::2] == ("Walking", "late")

@@ -84,7 +84,7 @@ class Week(RuleBasedStateMachine):
         self.fixed = set(self.clips)
         for folder, number in itertools.product(("run", "walk", "jump"), range(4)):
             self.put(folder, number)
-        table_from_folder(self.videos, is_written=True).write(self.table)
+        table_from_folder(self.videos).write(self.table)
         start_following(self.section)
         self.check()
 

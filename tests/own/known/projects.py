@@ -13,6 +13,7 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.registry import listing_of
 from cocon.own.folder.folder_table import table_from_folder
 from cocon.own.folder.followed_table import TableUpdate, start_following
+from cocon.own.known.file_table import note_file_rows
 from cocon.workflow.project import Project
 from tests.inference.project import write_video
 
@@ -116,6 +117,7 @@ class SmallProject:
         if self.kind == FOLDERS:
             TableUpdate(self.section).write()
         self.project.lists.note_files("mine", self.project.times)
+        note_file_rows(self.section, planned)
         of_job = listing_of(self.section)
         assert (of_job.videos, of_job.second_videos) == (planned.videos, planned.second_videos)
         return of_job

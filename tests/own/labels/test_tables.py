@@ -19,7 +19,7 @@ from cocon.errors import ConfigError, DatasetError
 from cocon.own.folder.folder_table import FolderTable, table_from_videos
 from cocon.own.labels.doubts import doubtful_labels, notes_on_reading
 from cocon.own.labels.values import label_sets_per_video
-from cocon.own.split.dealing import deal_label_sets
+from cocon.own.split.dealing import groups_to_test
 from cocon.own.tables.table_survey import sign_of_several_labels
 from cocon.own.tables.unobeyed import refuse_unobeyed
 from cocon.video import Span
@@ -144,9 +144,9 @@ def test_a_quarter_of_the_groups_is_tested_however_rare_the_labels_are(tmp_path:
 
 
 def test_known_groups_keep_their_side() -> None:
-    assert deal_label_sets(list("abcdefgh"), 8 * ["x;y"]) == 6 * ["train"] + 2 * ["test"]
-    roles = deal_label_sets(list("abcdefgh"), 8 * ["x;y"], tested="a", trained="gh")
-    assert [group for group, role in zip("abcdefgh", roles, strict=True) if role == "test"] == ["a", "f"]
+    assert groups_to_test("abcdefgh", 8 * [("x", "y")]) == {"g", "h"}
+    sides = {"a": True, "g": False, "h": False}
+    assert groups_to_test("abcdefgh", 8 * [("x", "y")], sides=sides) == {"a", "f"}
 
 
 @pytest.mark.parametrize("span", [None, Span(0.1, 2.0)])

@@ -3,10 +3,11 @@
 from typing import Any
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.known.ledger import Ledger, write_ledger
+from cocon.datasets.known.ledger import Ledger, knows_its_files, write_ledger
 from cocon.datasets.listing import Listing
 from cocon.datasets.registry import listing_of
 from cocon.own.known.comparison import Comparison
+from cocon.own.known.file_table import note_file_rows
 
 
 def dataset(**keys: Any) -> FolderDataset:
@@ -17,6 +18,7 @@ def dataset(**keys: Any) -> FolderDataset:
 def run(settings: FolderDataset) -> Listing:
     """List a data set, and note its files as a run does."""
     listing = listing_of(settings)
-    if settings.known_files:
+    note_file_rows(settings, listing)
+    if knows_its_files(settings) and settings.known_files:
         write_ledger(settings.known_files, Ledger(files=Comparison.of(settings, listing).today))
     return listing

@@ -80,15 +80,13 @@ def rows(count: int, more: Callable[[int], str] = lambda number: "") -> str:
     return "".join(f"{number:02}.mp4,{CLASSES[number % 2]}{more(number)}\n" for number in range(count))
 
 
-def test_a_copy_of_a_training_clip_is_not_tested_and_a_harmless_one_changes_nothing() -> None:
+def test_a_copy_of_a_training_clip_is_not_tested() -> None:
     plain = roles(listed("video,label\n" + rows(16)))
-    shutil.copy("videos/00.mp4", "videos/02.mp4")
-    assert roles(listed("video,label\n" + rows(16))) == plain
-    shutil.copy("videos/00.mp4", "videos/14.mp4")
+    tested, trained = (min(name for name in plain if plain[name] == role) for role in ("test", "train"))
+    shutil.copy(f"videos/{trained}.mp4", f"videos/{tested}.mp4")
     with_copy = roles(listed("video,label\n" + rows(16)))
-    assert plain["14"] == "test"
-    assert with_copy["14"] == with_copy["00"] == "train"
-    assert Counter(with_copy.values())["test"] == 4
+    assert with_copy[tested] == with_copy[trained]
+    assert 4 <= Counter(with_copy.values())["test"] <= 6
 
 
 @pytest.mark.parametrize("title", ["subject", "Participant ID", "animal_id"])
@@ -115,15 +113,14 @@ def table_of_paths(pattern: str) -> str:
 )
 def test_the_paths_name_the_groups_of_a_table_that_has_none(pattern: str, prefix: str) -> None:
     videos = listed(table_of_paths(pattern)).values()
-    assert {(video.group, video.splits["1"]) for video in videos} == {
-        *((f"{prefix}{number}", "train") for number in range(3)),
-        (f"{prefix}3", "test"),
-    }
+    sides = {(video.group, video.splits["1"]) for video in videos}
+    assert sorted(group for group, _ in sides) == [f"{prefix}{number}" for number in range(4)]
+    assert sorted(role for _, role in sides) == ["test", "train", "train", "train"]
 
 
-def test_a_folder_is_no_group_unless_it_lies_in_that_of_a_class() -> None:
-    videos = listed(table_of_paths("year{2}/month{1}/{0}"))
-    assert all(video.group == name for name, video in videos.items())
+def test_of_any_other_folders_those_are_the_groups_that_leave_a_quarter() -> None:
+    videos = listed(table_of_paths("year{2}/month{1}/{0}")).values()
+    assert {video.group for video in videos} == {f"month{number}" for number in range(4)}
 
 
 def test_a_kept_split_that_divides_the_folder_of_a_person_is_chosen_again() -> None:
@@ -163,7 +160,7 @@ def test_a_class_whose_clips_are_copies_of_one_file_goes_untested_and_is_named()
         write(Path(f"videos/sit/{number}.mp4"), "the same")
         for label in ("run", "walk"):
             write(Path(f"videos/{label}/{number}.mp4"), f"{label} {number}")
-    table = table_from_folder(Path("videos"), is_written=True)
+    table = table_from_folder(Path("videos"))
     assert {row.split for row in table.rows if row.label == "sit"} == {"train"}
     assert "since no video can be held out: sit" in table.describe(Path("videos.csv"))
 

@@ -110,7 +110,7 @@ def test_copies_stay_on_one_side(
     for seed in range(8):
         video(first := tmp_path / "ab"[seed % 2] / f"{seed}.mp4", seed, 10)
         shutil.copy(first, first.with_stem(str(10 + seed)))
-    rows = table_from_folder(tmp_path, is_written=True).rows
+    rows = table_from_folder(tmp_path).rows
     assert len({(Path(row.video).stem[-1], row.group, row.split) for row in rows}) == 8
     assert {row.label for row in rows if row.split == "test"} == {"a", "b"}
     assert [line for line in caplog.messages if line.startswith("read ")] == ["read 8 of 8 videos"]

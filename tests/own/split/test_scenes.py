@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from cocon.own.split.scenes import choose_by_scenes
+from cocon.own.split.dealing import groups_to_test
 from cocon.training.class_similarity import unit_rows
 
 RECORDINGS = np.arange(240) // 5
@@ -14,7 +14,7 @@ def leaks(noise: float, order: np.ndarray) -> int:
     """Test clips whose recording is in training; ``noise`` is how much the clips of one differ."""
     rng = np.random.default_rng(0)
     looks_ND = unit_rows(3 + rng.normal(size=(48, 60))[RECORDINGS] + noise * rng.normal(size=(240, 60)))
-    tested = choose_by_scenes(looks_ND[order], LABELS[order].tolist(), range(240), 0.25)
+    tested = groups_to_test(range(240), [(label,) for label in LABELS[order]], colours_ND=looks_ND[order])
     chosen_N = np.isin(np.arange(240), list(tested))
     assert 50 <= chosen_N.sum() <= 70
     return int(np.isin(RECORDINGS[order][chosen_N], RECORDINGS[order][~chosen_N]).sum())

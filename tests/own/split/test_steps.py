@@ -19,7 +19,6 @@ from cocon.own.setup.new_table import generate_table, table_of_given
 from cocon.own.split import memory
 from cocon.own.split.contents import Contents
 from cocon.own.split.links import connected
-from cocon.own.split.names import clips_of_recordings
 from cocon.timelines.recordings.listing import Untrimmed
 from tests.datasets.cases import film, put, refusal
 from tests.own.split.runs import dataset, run
@@ -30,7 +29,7 @@ OF_TABLE = {"table": TABLE, "use_unlabelled": True, "known_files": Path("results
 ENTRANCES = {
     "class folders": OF_TABLE | {"follow_folders": True},
     "no labels": OF_TABLE | {"follow_folders": True},
-    "no table": {},
+    "no table": {"known_files": OF_TABLE["known_files"]},
     "table": OF_TABLE | {"auto_split": True},
     "folds": {"table": TABLE, "folds": 2},
     "several labels": OF_TABLE | {"auto_split": True, "multi_label": True},
@@ -285,21 +284,6 @@ def test_a_table_whose_groups_left_no_test_gets_one() -> None:
     start_following(settings)
     assert classes_in_test(settings) == {"run", "sit"}
     assert {video.group for video in list_videos(settings)} == {"p0", "p1", "p2", "p3"}
-
-
-@pytest.mark.parametrize(
-    ("stems", "joined"),
-    [
-        (["rec1_1", "rec1_2", "rec2_1"], [[0, 1]]),
-        (["walk_1", "walk_2", "run_1"], []),
-        (["2024-05-01", "2024-05-02", "2024-06-01"], []),
-        (["Up_hug_f_cm_np2_le_med_1", "Up_run_u_nm_np1_fr_bad_7", "Heat_run_u_nm_np1_fr_bad_7"], [[0, 1]]),
-    ],
-)
-def test_names_without_labels_show_a_recording_only_if_they_can_be_no_class(
-    stems: list[str], joined: list[list[int]]
-) -> None:
-    assert list(clips_of_recordings([Path(f"{stem}.mp4") for stem in stems], [""] * 3)) == joined
 
 
 def test_recordings_that_only_begin_alike_are_no_copies() -> None:

@@ -1,0 +1,77 @@
+"""Says what the groups of a data set are, and stops a run whose groups leave nothing to test."""
+
+from collections import Counter
+from collections.abc import Sequence
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.known.files import whole_id
+from cocon.datasets.manifest import TEST, TRAIN, Video
+from cocon.errors import DatasetError
+from cocon.own.split.grouping import CONTENT, joining_files
+from cocon.own.split.names import SUBFOLDER, Names, Rank, reading_in_words
+from cocon.registry.forms import CLIPS
+from cocon.text.words import counted, listed
+
+
+def groups_in_words(videos: Sequence[Video]) -> str:
+    """Return a line on what the groups are, with an example; "" unless CoCon has guessed them."""
+    guessed = [video for video in videos if video.grouped_by]
+    if not guessed:
+        return ""
+    sizes = Counter(group for group, _ in {(video.group, whole_id(video)) for video in guessed})
+    advice = "If a person is in several groups, give --group-by or a column 'group'."
+    if max(sizes.values()) == 1:
+        return f"Every file is a group of its own. {advice}"
+    readings = _readings(guessed)
+    joined = [video for video in guessed if sizes[video.group] > 1]
+    example = max(joined, key=lambda video: (len(video.grouped_by), video.id != video.group))
+    what = " or ".join(map(reading_in_words, readings)) or "a scene, or are copies"
+    return (
+        f"The files of a group share {what}: {whole_id(example)} is in '{example.group}', one of "
+        f"{counted(len(sizes), 'group')}. {advice}"
+    )
+
+
+def readings_to_keep(videos: Sequence[Video]) -> list[str]:
+    """Return the readings that the settings get.
+
+    Subfolders and running numbers alone are not worth keeping, since later files may have better names.
+    """
+    readings = _readings(videos)
+    if not set(readings) - {SUBFOLDER}:
+        return []
+    ranks = Names(list(map(whole_id, videos)), {video.label for video in videos}).readings()
+    return readings if any(ranks.get(reading, Rank.COUNTER) < Rank.COUNTER for reading in readings) else []
+
+
+def refuse_without_test(settings: FolderDataset, videos: Sequence[Video]) -> None:
+    """Raise DatasetError if CoCon's groups leave no test, although two classes have several clips."""
+    used = [video for video in videos if TRAIN in video.splits.values()]
+    sizes = Counter(video.label for video in used)
+    is_tested = any(TEST in video.splits.values() for video in videos)
+    is_ours = any(video.grouped_by for video in videos) or not settings.table
+    if (
+        settings.form != CLIPS
+        or is_tested
+        or not is_ours
+        or sizes[""]
+        or sum(size > 1 for size in sizes.values()) < 2
+    ):
+        return
+    groups = {
+        label: sorted({video.group for video in used if video.label == label}) for label in sorted(sizes)
+    }
+    reading = [f"{label}: {counted(sizes[label], 'clip')} in {listed(groups[label], 3)}" for label in groups]
+    if pairs := [f"{a.id} = {b.id}" for a, b in joining_files(settings, videos)]:
+        reading.insert(0, f"copies or shared files: {listed(pairs, 3, quoted=False)}")
+    raise DatasetError(
+        "\n    ".join(["no clip can be tested, since no group can be spared:", *reading[:8]]),
+        "correct the folders, remove the copies, or name the groups in a column 'group'; to train without a "
+        "test, give --table a table with the split 'train' and a group for every clip",
+    )
+
+
+def _readings(videos: Sequence[Video]) -> list[str]:
+    return list(
+        dict.fromkeys(reading for video in videos for reading in video.grouped_by if reading != CONTENT)
+    )

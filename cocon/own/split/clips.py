@@ -1,0 +1,60 @@
+"""What every entrance hands to the grouping and to the dealer."""
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from cocon.datasets.label_sets import labels_in
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.own.split.scenes import Labels
+
+
+class Former(NamedTuple):
+    """A clip in the last run.
+
+    Attributes:
+        id: its id, without a range.
+        group: the group that CoCon has guessed for it, or "" if it has guessed none.
+        role: its role, or None if it had none, or several.
+        has_label: whether it had a label.
+        grouped_by: see :class:`~cocon.datasets.manifest.Video`; None if the run has not noted that.
+    """
+
+    id: str
+    group: str
+    role: str | None
+    has_label: bool
+    grouped_by: tuple[str, ...] | None
+
+    @property
+    def is_tested(self) -> bool | None:
+        """Whether it was on the side of the test; None if that was still open."""
+        if self.role == TEST or (self.role == UNUSED and not self.has_label):
+            return True
+        return False if self.role == TRAIN and self.has_label else None
+
+
+class Clip(NamedTuple):
+    """A clip, a range or a recording, with all that its user and the last run have said about it.
+
+    Attributes:
+        video: its file and its label.
+        has_group: whether the user has given the ``group`` of that video. Otherwise it is a name of its own.
+        subfolder: the folder below that of its class, or ``g01`` in its name, or "".
+        role: the role that the user or a folder has given it, or None if CoCon chooses one.
+        former: None if it is new.
+    """
+
+    video: Video
+    has_group: bool = False
+    subfolder: str = ""
+    role: str | None = None
+    former: Former | None = None
+
+
+def labels_of(clips: Sequence[Clip], *, several: bool) -> list[Labels]:
+    """Return the labels of each clip, given whether its cell may hold ``several``."""
+    cells = [clip.video.label for clip in clips]
+    labels = [(several and labels_in(cell)) or [cell] if cell else [] for cell in cells]
+    sizes = Counter(label for own in labels for label in own)
+    return [tuple(sorted(own, key=sizes.__getitem__)) for own in labels]

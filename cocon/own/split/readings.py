@@ -1,0 +1,165 @@
+"""The one test for all guesses of groups, and the readings of paths that pass it.
+
+Whatever recurs among the files may be a person, an animal or a take. To join by it is harmless as long as
+every class keeps about a quarter for the test.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Hashable, Sequence
+from itertools import compress
+
+from cocon.errors import DatasetError
+from cocon.own.split.dealing import FEWEST, TEST_ONE_IN, Grade, grades, groups_to_test
+from cocon.own.split.links import connected
+from cocon.own.split.names import SUBFOLDER, Names, Rank, is_camera, key_of
+from cocon.own.split.scenes import Labels
+from cocon.text.words import listed
+
+#: The label of all clips while most have none.
+_ANY = "any"
+
+
+class QuarterTest:
+    """Tells whether some groups leave every class its quarter.
+
+    Args:
+        labels: the labels of each clip. If most have none, all count as one class.
+
+    Attributes:
+        has_classes: whether the labels count.
+    """
+
+    def __init__(self, labels: Sequence[Labels]) -> None:
+        self.has_classes = 2 * sum(map(bool, labels)) >= len(labels)
+        self.labels = labels if self.has_classes else [(_ANY,)] * len(labels)
+        self.sizes = Counter(label for own in self.labels for label in own)
+
+    def spoiled(self, groups: Sequence[Hashable], joined: Sequence[Hashable]) -> set[str]:
+        """Return the classes that fare worse once some ``groups`` are ``joined``."""
+        before = self._grades(groups)
+        return {label for label, grade in self._grades(joined).items() if grade < before[label]}
+
+    def passes(self, groups: Sequence[Hashable], joined: Sequence[Hashable]) -> bool:
+        """Return whether a join is harmless.
+
+        It may cost a few classes their quarter, since it would otherwise be lost to all: rare ones, and one
+        that a single person or recording shows among others.
+        """
+        spoiled = self.spoiled(groups, joined)
+        pairs = {(label, group) for own, group in zip(self.labels, joined, strict=True) for label in own}
+        group_counts = Counter(label for label, _ in pairs)
+        cost = sum(self.sizes[label] * (2 if group_counts[label] == 1 else TEST_ONE_IN) for label in spoiled)
+        return not spoiled or (cost < self.sizes.total() and len(self.sizes) - len(spoiled) > 1)
+
+    def without_classes(self, parts: Sequence[str]) -> list[str]:
+        """Empty the parts that only stand for a class: they have nearly all its clips, and few others."""
+        files = Counter(parts)
+        pairs = Counter((part, label) for part, own in zip(parts, self.labels, strict=True) for label in own)
+        of_classes = {
+            part
+            for (part, label), count in pairs.items()
+            if self.sizes[label] - count < FEWEST * self.sizes[label]
+            and TEST_ONE_IN * (files[part] - count) < files[part]
+        }
+        return ["" if part in of_classes else part for part in parts]
+
+    def _grades(self, groups: Sequence[Hashable]) -> dict[str, Grade]:
+        tested = groups_to_test(groups, self.labels)
+        return grades(self.labels, (group in tested for group in groups))
+
+
+def joined_by(groups: Sequence[Hashable], parts: Sequence[str]) -> list[int]:
+    """Return some groups after those with equal parts are joined, as :func:`connected` gives them."""
+    pairs = zip(groups, parts, strict=True)
+    return connected([group, (key_of(part),)] if part else [group] for group, part in pairs)
+
+
+class Readings:
+    """The readings of some paths.
+
+    Args:
+        paths: the path of each clip without its suffix, or "" if it is not to be read.
+        subfolders: the folder below that of its class, or "".
+        labels: its labels.
+
+    Attributes:
+        test: the test for these labels.
+        ranks: the readings that the paths allow.
+    """
+
+    def __init__(self, paths: Sequence[str], subfolders: Sequence[str], labels: Sequence[Labels]) -> None:
+        self._paths = paths
+        self._names = Names(paths, {label for own in labels for label in own})
+        self._subfolders = [
+            folder if folder in path.split("/")[:-1] and not is_camera(folder) else ""
+            for folder, path in zip(subfolders, paths, strict=True)
+        ]
+        self.test = QuarterTest(labels)
+        self.ranks = {SUBFOLDER: Rank.INDIVIDUAL} | self._names.readings()
+
+    def parts(self, reading: str) -> list[str]:
+        """Return the part that a reading takes from each path, or ""."""
+        if reading == SUBFOLDER:
+            return self._subfolders
+        return self.test.without_classes(self._names.parts(reading))
+
+    def completed(self, named: Sequence[str], groups: Sequence[Hashable]) -> list[str]:
+        """Return the readings that the settings name, and the subfolders unless those exclude them."""
+        if SUBFOLDER in named or not any(self._subfolders):
+            return list(named)
+        together = alone = joined_by(groups, self._subfolders)
+        for reading in named:
+            together = joined_by(together, self.parts(reading))
+        return [SUBFOLDER, *named] if self.test.passes(alone, together) else list(named)
+
+    def choose(self, groups: Sequence[Hashable], trusted: Collection[str]) -> list[str]:
+        """Return all readings, other than counters, that join something and pass the test together.
+
+        Args:
+            groups: the groups that are certain.
+            trusted: the readings of earlier runs. Like the subfolders, they need no test of their own.
+
+        Raises:
+            DatasetError: two readings of one rank pass, but not together.
+        """
+        candidates = []
+        for reading, rank in self.ranks.items():
+            alone = joined_by(groups, self.parts(reading)) if rank < Rank.COUNTER else groups
+            is_stated = reading == SUBFOLDER and any(self._subfolders)
+            joins = len(set(alone)) < len(set(groups)) and self._may_be_group(reading)
+            if is_stated or (joins and (reading in trusted or self.test.passes(groups, alone))):
+                candidates.append(
+                    (rank, reading != SUBFOLDER, reading not in trusted, len(set(alone)), reading)
+                )
+        chosen: list[str] = []
+        for rank, *_, reading in sorted(candidates, key=lambda candidate: candidate[:-1]):
+            together = joined_by(groups, self.parts(reading))
+            if chosen and len(set(together)) == len(set(groups)):
+                continue
+            if not chosen or self.test.passes(groups, together):
+                chosen.append(reading)
+                groups = together
+            elif self.ranks[chosen[0]] == rank:
+                raise self._question([chosen[0], reading])
+        return chosen
+
+    def _may_be_group(self, reading: str) -> bool:
+        """Without labels, ``walk_001`` differs from ``rec1_001`` only by its lack of a number."""
+        if self.test.has_classes or self._names.has_films:
+            return True
+        parts = list(filter(None, self._names.parts(reading)))
+        return 2 * sum(any(map(str.isdecimal, part)) for part in parts) > len(parts)
+
+    def _question(self, readings: Sequence[str]) -> DatasetError:
+        examples = []
+        for reading in readings:
+            parts = self.parts(reading)
+            examples.append(f"{reading} ({listed(sorted(set(parts) - {''}), 3, quoted=False)})")
+        path = next(compress(self._paths, parts))
+        options = " or ".join(f"--group-by '{reading}'" for reading in readings)
+        return DatasetError(
+            f"in names such as {path}, the group may be {' or '.join(examples)}, and to keep "
+            "both whole would leave no quarter to test",
+            f"say which is the person, animal or recording: add {options}, or set `group_by` in the "
+            "settings of the dataset, or give a table with a column 'group'",
+        )
