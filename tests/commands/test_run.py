@@ -65,7 +65,6 @@ def test_a_folder_gets_a_table_and_settings_once(clips: Path, capsys: pytest.Cap
     assert described(clips) == (TARGETS, [Path("my_clips.yaml")])
     said = capsys.readouterr().out
     assert "my_clips.csv: new, 8 videos of 2 classes, 6 to train and 2 to test" in said
-    assert "Clips of one recording may be on both sides of the split" in said
     section = load_config(CONFIG, Path("my_clips.yaml")).datasets["my_clips"]
     assert (section.recipe, section.shards, section.published_models) == ("small", 1, ("xclip", "mobilenet"))
 

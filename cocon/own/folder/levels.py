@@ -154,8 +154,8 @@ def groups_in_paths(videos: Sequence[PurePosixPath], labels: Iterable[str]) -> l
     ]
 
 
-def roles_in_paths(videos: Sequence[PurePosixPath], labels: Sequence[str]) -> list[str | None]:
-    """Return the role that each video's folders give it, where the labels come from a table.
+def roles_in_paths(videos: Sequence[PurePosixPath], labels: Sequence[str] = ()) -> list[str | None]:
+    """Return the role that each video's folders give it, given the labels in a table if these count.
 
     If the folders leave no labelled video to test, the training videos get None: a quarter is then held out.
     """
@@ -165,7 +165,9 @@ def roles_in_paths(videos: Sequence[PurePosixPath], labels: Sequence[str]) -> li
     folders = {folder for video in videos for folder in video.parts[:-1]}
     if any(role_in_name(folder) and look_alike(folder) in classes for folder in folders):
         return [None] * len(videos)
-    places = _without_unlabelled_folders(list(map(Place, labels, roles)))
+    places = list(map(Place, labels or [""] * len(videos), roles))
+    if labels:
+        places = _without_unlabelled_folders(places)
     return [place.role for place in _with_test_videos(places, may_hold_out=True)]
 
 

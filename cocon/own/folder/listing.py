@@ -8,38 +8,33 @@ folders say what a video shows.
 import contextlib
 import logging
 import os
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache, partial
+from functools import partial
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.label_sets import class_named
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
+from cocon.datasets.manifest import TEST, UNUSED, Video
 from cocon.datasets.pairing import pair_files
-from cocon.datasets.unlabelled import uses_unlabelled
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, videos_below
+from cocon.own.folder.completion import completed, split_known
 from cocon.own.folder.folder_table import clips_in_folder, is_split_by_folders
 from cocon.own.folder.following import FollowedTable, follow_folders, is_followed
-from cocon.own.folder.levels import FolderLevels, groups_in_paths, roles_in_paths
 from cocon.own.folder.paths import path_below, place_of
-from cocon.own.folder.unlisted import NEARLY_ALL, with_unlabelled
-from cocon.own.known.file_table import with_last_run
+from cocon.own.folder.unlisted import with_unlabelled
 from cocon.own.labels.files import completed_names, has_file
 from cocon.own.labels.for_training import TrainingReader
 from cocon.own.labels.observers import observer_column
 from cocon.own.labels.rows import check_one_label, merge_repeated, spell_alike
 from cocon.own.labels.table import need_videos_and_labels
 from cocon.own.partners.cameras import without_other_media
-from cocon.own.split.clips import Clip
 from cocon.own.split.folds import UNASSIGNED
-from cocon.own.split.steps import group_clips, in_given_split, split_clips
+from cocon.own.split.steps import in_given_split
 from cocon.own.tables.columns import (
     COLUMNS,
     OF_THE_PAGE,
-    PROJECT,
     Row,
     read_rows,
     split_number,
@@ -50,8 +45,6 @@ from cocon.own.tables.split_column import name_flagged_split, role_in_cell
 from cocon.own.tables.time_columns import RangeColumns, range_columns
 from cocon.signals.recordings import recording_id, signal_at, signals_below
 from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
-from cocon.text.terminal import printable
-from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
 
@@ -80,7 +73,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         grouped_by = followed.grouped_by
     rows = TrainingReader.of_dataset(settings).of_rows(settings.table, columns, rows, ranges)
     split_columns = columns_of_splits(settings, columns)
-    left_to_us = _rows_without_split(settings, columns, rows)
+    with_role = {where: row["split"] for where, row in rows if row.get("split")}
     if settings.use_unlabelled:
         columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
     spell_alike(rows, "group", settings.table)
@@ -91,29 +84,10 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         videos = merge_repeated(videos)
     else:
         check_one_label(videos, literal=settings.literal_labels)
-    is_split = split_columns["1"] in columns and not settings.folds
-    if is_split and is_followed(settings):
+    if split_columns["1"] in columns and is_followed(settings) and not settings.folds:
         return [replace(video, grouped_by=grouped_by.get(video.origin, ())) for video in videos]
     with_group = {where for where, row in rows if "group" in columns and row.get("group")}
-    if settings.folds:
-        return _split(settings, _as_clips(videos, with_group))
-    if left_to_us is None:
-        return (
-            _in_rounds(settings, videos, with_group)
-            if PROJECT in columns or not _has_test(videos)
-            else videos
-        )
-    is_open = [video.origin in left_to_us or video.origin == str(video.path) for video in videos]
-    clips = _with_roles_of_folders(_as_clips(videos, with_group), is_open)
-    if is_split_by_folders(clips):
-        return in_given_split(clips)
-    is_mostly_labelled = sum(bool(video.label) for video in videos) >= NEARLY_ALL * len(videos)
-    if not is_split or (settings.auto_split and is_mostly_labelled):
-        return _split(settings, clips)
-    videos = [
-        clip.video if clip.role is None else replace(clip.video, splits={"1": clip.role}) for clip in clips
-    ]
-    return _in_rounds(settings, videos, with_group)
+    return completed(settings, videos, columns, with_group, with_role)
 
 
 def _from_folders(settings: FolderDataset) -> list[Video]:
@@ -135,94 +109,7 @@ def _from_folders(settings: FolderDataset) -> list[Video]:
         clip.video.label = row["label"]
         clip.video.origin = where
         clip.video.splits = {"1": UNASSIGNED}
-    return in_given_split(clips) if is_split else _split(settings, clips)
-
-
-def _split(settings: FolderDataset, clips: Sequence[Clip]) -> list[Video]:
-    return split_clips(settings, with_last_run(settings, clips), several=settings.is_multi_label)
-
-
-def _rows_without_split(
-    settings: FolderDataset, columns: Sequence[str], rows: Sequence[Row]
-) -> set[str] | None:
-    """Return the places of the rows that name no role, or None if the table has a split of its own."""
-    cells = {row.get("split", "") for _, row in rows} - {""}
-    if (
-        PROJECT in columns
-        or any(map(split_number, columns))
-        or any(role_of(cell) != UNUSED for cell in cells)
-    ):
-        return None
-    return {where for where, row in rows if not row.get("split")}
-
-
-def _as_clips(videos: Sequence[Video], with_group: Collection[str]) -> list[Clip]:
-    """Return some videos with what their paths say of groups, given the places of the rows that have one."""
-    subfolders = groups_in_paths(_paths(videos), (video.label for video in videos))
-    pairs = zip(videos, subfolders, strict=True)
-    return [Clip(video, video.origin in with_group, subfolder) for video, subfolder in pairs]
-
-
-def _paths(videos: Iterable[Video]) -> list[PurePosixPath]:
-    return [PurePosixPath(video.path.as_posix()) for video in videos]
-
-
-def _with_roles_of_folders(clips: Sequence[Clip], is_open: Sequence[bool]) -> list[Clip]:
-    """Give the clips whose role ``is_open`` that of their folder, if any. A test clip gets its class too."""
-    paths = _paths(clip.video for clip in clips)
-    classes = {clip.video.label for clip in clips} - {""}
-    labels = [
-        clip.video.label or (place.role in (TEST, VALIDATION) and class_named(place.label, classes)) or ""
-        for clip, place in zip(clips, FolderLevels.of(paths).places(paths), strict=True)
-    ]
-    return [
-        clip._replace(video=replace(clip.video, label=label), role=role)
-        if is_own
-        else clip._replace(role=UNUSED)
-        for clip, label, role, is_own in zip(
-            clips, labels, roles_in_paths(paths, labels), is_open, strict=True
-        )
-    ]
-
-
-def _has_test(videos: Sequence[Video]) -> bool:
-    return any(TEST in video.splits.values() for video in videos)
-
-
-def _in_rounds(settings: FolderDataset, videos: list[Video], with_group: Collection[str]) -> list[Video]:
-    """Return the videos with their groups, if their test clips are drawn by CoCon in rounds of labelling."""
-    if not uses_unlabelled(settings):
-        return videos
-    clips = with_last_run(settings, _as_clips(videos, with_group))
-    # No label may change the groups that the test is drawn from.
-    unlabelled = [clip._replace(video=replace(clip.video, label="")) for clip in clips]
-    grouped = zip(videos, group_clips(settings, unlabelled), strict=True)
-    return _with_whole_recordings(
-        settings, clips, [replace(video, label=own.label) for own, video in grouped]
-    )
-
-
-def _with_whole_recordings(
-    settings: FolderDataset, clips: Sequence[Clip], videos: list[Video]
-) -> list[Video]:
-    """Learn from the test clips that were drawn from a labelled recording before its clips were grouped."""
-    learned = {video.group: video.id for video in videos if video.label and video.splits.get("1") == TRAIN}
-    pairs = []
-    for clip, video in zip(clips, videos, strict=True):
-        if video.splits == {"1": TEST} and video.group in learned and not clip.has_group:
-            video.splits = {"1": TRAIN}
-            pairs.append(f"{video.id} with {learned[video.group]}")
-    if pairs:
-        _warn_once(
-            f"{settings.table}: a test clip is trained on if its copy or its recording is: "
-            f"{listed(pairs, 3, quoted=False)}. If they are unrelated, give each a cell in the column 'group'"
-        )
-    return videos
-
-
-@cache  # a run lists its videos several times
-def _warn_once(sentence: str) -> None:
-    log.warning("%s", printable(sentence))
+    return in_given_split(clips) if is_split else split_known(settings, clips)
 
 
 def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:

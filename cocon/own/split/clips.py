@@ -51,6 +51,17 @@ class Clip(NamedTuple):
     role: str | None = None
     former: Former | None = None
 
+    @property
+    def standing_role(self) -> str:
+        """Its given role, or else its former one. A new clip is trained on."""
+        if self.role is not None:
+            return self.role
+        return self.former.role if self.former and self.former.role is not None else TRAIN
+
+    def possible(self, role: str) -> str:
+        """Return what it can have of a role: without a label it cannot be tested."""
+        return UNUSED if role == TEST and not self.video.label else role
+
 
 def labels_of(clips: Sequence[Clip], *, several: bool) -> list[Labels]:
     """Return the labels of each clip, given whether its cell may hold ``several``."""

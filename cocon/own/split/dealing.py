@@ -49,6 +49,11 @@ def grades(labels: Sequence[Labels], is_tested: Iterable[bool]) -> dict[str, Gra
     return graded
 
 
+def lopsided(labels: Sequence[Labels], is_tested: Iterable[bool]) -> set[str]:
+    """Return the classes that have the worst of the :func:`grades`."""
+    return {label for label, grade in grades(labels, is_tested).items() if grade == Grade.LOPSIDED}
+
+
 def groups_to_test(
     groups: Sequence[Group],
     labels: Sequence[Labels],
@@ -122,11 +127,14 @@ def _deal(
     fair = {label: min(max(1, _MOST * size), size - 1) for label, size in sizes.items()}
     exact = {label: min(wanted[label] + (size > 7), fair[label]) for label, size in sizes.items()}
     in_all = {_ALL: wanted[_ALL]} if _ALL in sizes else {}
+    any_test = dict.fromkeys(sizes, 1)
+    if in_all:  # the frequent labels would fill the test
+        take(offers[0], any_test, any_test | in_all)
+        take(offers[0], any_test, exact | in_all)
     for candidates in offers:
         take(candidates, wanted, exact | in_all)
         take(candidates, short, fair | in_all)
     smallest_first = sorted(offers[-1], key=lambda candidate: candidate.length)
-    any_test = dict.fromkeys(sizes, 1)
     take(offers[-1], any_test, {label: size / 2 for label, size in sizes.items()} | in_all)
     take(smallest_first, any_test, {label: size - 1 for label, size in sizes.items()} | in_all)
     if in_all:  # every group may have a label that no other has

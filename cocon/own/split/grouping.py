@@ -8,7 +8,7 @@ given.
 
 import os
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from cocon.config.schema import Dataset, FolderDataset
@@ -16,7 +16,7 @@ from cocon.datasets.known.files import whole_id
 from cocon.datasets.manifest import Video
 from cocon.own.split.clips import Clip
 from cocon.own.split.contents import Contents
-from cocon.own.split.dealing import TEST_ONE_IN, Grade, grades
+from cocon.own.split.dealing import TEST_ONE_IN, lopsided
 from cocon.own.split.links import Sets, connected
 from cocon.own.split.names import SAME_TAKE, SUBFOLDER, Rank, key_of
 from cocon.own.split.readings import QuarterTest, Readings, joined_by
@@ -46,8 +46,8 @@ def find_groups(
     guessed = [clip for clip in clips if not clip.has_group]
     stored = {reading for clip in guessed if clip.former for reading in clip.former.grouped_by or ()}
     kept = ["" if clip.has_group or not clip.former else clip.former.group for clip in clips]
-    is_as_stored = named is None or set(named) - {SUBFOLDER} == stored - {SUBFOLDER, CONTENT}
-    if not guessed or (is_as_stored and not any(map(_is_news, guessed))):
+    has_other_key = named is not None and not _are_stored(named, stored)
+    if not guessed or not (has_other_key or any(map(_is_news, guessed))):
         return _Groups(clips, kept).videos()
 
     readings = Readings(list(map(_path_to_read, clips)), [clip.subfolder for clip in clips], labels)
@@ -56,14 +56,10 @@ def find_groups(
     chosen = readings.choose(certain, stored) if named is None else readings.completed(named, certain)
     counters = [reading for reading, rank in readings.ranks.items() if rank == Rank.COUNTER]
     parts = {reading: readings.parts(reading) for reading in chosen if reading not in counters}
-    _forget_moved(kept, clips, labels, parts)
-    in_force = {reading for reading in chosen if any(readings.parts(reading))}
-    has_new_key = named is not None and in_force - {SUBFOLDER} != stored - {SUBFOLDER, CONTENT}
-    if (
-        has_new_key
-        or _are_outdated(kept, clips, parts.values())
-        or _cost_a_test(kept, clips, certain, labels)
-    ):
+    kept = _without_moved(kept, clips, labels, parts)
+    in_force = [reading for reading in chosen if any(readings.parts(reading))]
+    is_faulty = _are_outdated(kept, clips, parts.values()) or _cost_a_test(kept, clips, certain, labels)
+    if is_faulty or (has_other_key and not _are_stored(in_force, stored)):
         kept = [""] * len(clips)
 
     groups = _Groups(clips, kept, relatives)
@@ -101,6 +97,11 @@ def joining_files(settings: Dataset, videos: Sequence[Video]) -> list[tuple[Vide
     return sorted(distinct, key=lambda pair: pair[0].group == pair[1].group)
 
 
+def _are_stored(readings: Collection[str], stored: set[str]) -> bool:
+    """Return whether these are the readings of the last run, but for those that need no key."""
+    return stored.symmetric_difference(readings) <= {SUBFOLDER, CONTENT}
+
+
 def _is_news(clip: Clip) -> bool:
     """Return whether a clip has no guessed group yet, or has got a new path or its first label since."""
     former = clip.former
@@ -116,25 +117,19 @@ def _path_to_read(clip: Clip) -> str:
     return whole_id(clip.video) if is_file else ""
 
 
-def _forget_moved(
-    kept: list[str], clips: Sequence[Clip], labels: Sequence[Labels], parts: Collection[str]
-) -> None:
-    """Take its former group from each clip whose new path names another one, in place."""
-    today = list(map(_path_to_read, clips))
-    paths = [
-        clip.former.id if clip.former and path else path for clip, path in zip(clips, today, strict=True)
-    ]
-    if paths == today:
-        return
-    subfolders = [clip.subfolder for clip in clips]
-    former = Readings(paths, subfolders, labels)
-    present = Readings(today, subfolders, labels)
+def _without_moved(
+    kept: Sequence[str], clips: Sequence[Clip], labels: Sequence[Labels], parts: Mapping[str, Sequence[str]]
+) -> list[str]:
+    """Return the ``kept`` groups, but for the clips whose new paths have other ``parts``."""
+    paths = [clip.former.id if clip.former and _path_to_read(clip) else "" for clip in clips]
+    former = Readings(paths, [clip.subfolder for clip in clips], labels)
+    has_moved = [path != _path_to_read(clip) for path, clip in zip(paths, clips, strict=True)]
+    groups = list(kept)
     for reading in parts:
-        for position, (then, now) in enumerate(
-            zip(former.parts(reading), present.parts(reading), strict=True)
-        ):
-            if now and now != then:
-                kept[position] = ""
+        for position, part in enumerate(former.parts(reading)):
+            if has_moved[position] and parts[reading][position] not in ("", part):
+                groups[position] = ""
+    return groups
 
 
 def _are_outdated(kept: Sequence[str], clips: Sequence[Clip], all_parts: Collection[Sequence[str]]) -> bool:
@@ -157,10 +152,9 @@ def _cost_a_test(
     """Return whether groups that have never passed the test have left a class with a lopsided split."""
     if not any(clip.former and clip.former.grouped_by is None for clip in clips):
         return False
-    former_grades = grades(labels, (bool(clip.former and clip.former.is_tested) for clip in clips))
-    lopsided = {label for label, grade in former_grades.items() if grade == Grade.LOPSIDED}
+    failed = lopsided(labels, (bool(clip.former and clip.former.is_tested) for clip in clips))
     stated = joined_by(certain, [clip.subfolder for clip in clips])
-    return bool(lopsided and lopsided & QuarterTest(labels).spoiled(stated, joined_by(stated, kept)))
+    return bool(failed and failed & QuarterTest(labels).spoiled(stated, joined_by(stated, kept)))
 
 
 class _Groups(Sets):

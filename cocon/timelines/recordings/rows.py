@@ -29,8 +29,6 @@ from cocon.timelines.recordings.readings import annotations_of
 from cocon.video import Span
 
 _WHOLE = Span(0.0, math.inf)
-#: The label of every row while folders are read: a recording can be tested whatever its classes are.
-_ANY_EVENT = "event"
 
 
 class Rows(NamedTuple):
@@ -102,7 +100,7 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
 def _with_split_of_folders(columns: list[str], cells: Sequence[Row]) -> list[str]:
     """Give the rows the roles of folders such as train and test, if there are any, and return the columns."""
     paths = [PurePosixPath(row["video"].replace("\\", "/")) for _, row in cells]
-    roles = roles_in_paths(paths, [_ANY_EVENT] * len(paths)) if paths else []
+    roles = roles_in_paths(paths) if paths else []
     if TEST not in roles:
         return columns
     for (_, row), role in zip(cells, roles, strict=True):

@@ -261,5 +261,9 @@ def test_numbers_are_titles_if_the_user_says_so() -> None:
 def test_the_manual_gives_the_lists_that_are_tested_here(repository: Path) -> None:
     commands = re.findall(r"\| `cocon run (.*)` \|", (repository / "docs" / "inputs.md").read_text())
     documented = {tuple(re.findall(r"--table (\S+)", command)) for command in commands}
-    assert len(documented) == 7
-    assert documented <= {tuple(lists) for lists, _ in PUBLISHED.values()}
+    of_test_lists = {
+        ("trainlist01.txt", "testlist01.txt"),
+        ("clips/train/metadata.csv", "clips/test/metadata.csv"),
+    }
+    assert len(documented) == 9
+    assert documented - of_test_lists <= {tuple(lists) for lists, _ in PUBLISHED.values()}

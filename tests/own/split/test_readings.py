@@ -176,6 +176,16 @@ def test_a_test_folder_fills_in_the_rows_that_a_table_lacks() -> None:
     assert [rows[f"test/{label}/1"][:2] for label in ("sit", "walk")] == [("sit", "test"), ("walk", "test")]
 
 
+def test_a_split_of_the_table_wins_but_an_unlisted_test_clip_is_not_trained_on() -> None:
+    write(dict.fromkeys(["train/a", "train/b", "train/unlisted", "test/c", "test/unlisted"], ""))
+    put(
+        Path("labels.csv"),
+        "video,label,split\ntrain/a.mp4,sit,train\ntrain/b.mp4,sit,test\ntest/c.mp4,sit,train",
+    )
+    roles = [role for _, role, _ in by_settings(**OF_TABLE).values()]
+    assert roles == ["train", "", "train", "test", "train"]
+
+
 def test_a_test_folder_without_labels_is_neither_tested_nor_trained_on() -> None:
     write({f"test/{n}": "" for n in range(8)})
     write({f"train/{n}": CLASSES[n % 2] for n in range(8)})

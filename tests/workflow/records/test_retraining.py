@@ -148,7 +148,7 @@ def test_the_encoders_of_a_fold_outlast_a_new_name_unless_they_have_seen_its_tes
     threshold().note({}, will_run=True)
     unseen = tested()
     outcomes = set()
-    for take, name in product(user.takes[1:3], ("{}b", "a/{}", "z/{}")):
+    for take, name in product(user.takes[1:3], ("{}b", "run/(first)/{}", "run/z/{}")):
         user.rename(take, name.format(take.row))
         user.write_table()
         is_fair = tested() <= unseen
