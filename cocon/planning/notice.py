@@ -12,7 +12,7 @@ from pathlib import Path
 from cocon.config.advised_commands import with_settings_files
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.listing import Listing
-from cocon.datasets.public.get import room_needed
+from cocon.datasets.public.get import has_own_copy, room_needed
 from cocon.datasets.registry import is_part, source
 from cocon.errors import OutputError
 from cocon.evaluation import authors_code
@@ -129,6 +129,7 @@ class Notice:
     def _archives(self) -> dict[str, int]:
         """The bytes of the archives of each data set that the run has yet to get."""
         awaited = (name for name in self._new_datasets if is_awaited(self.config, name))
+        awaited = (name for name in awaited if not has_own_copy(self.config.datasets[name]))
         downloads = {name: source(self.config.datasets[name].kind).download for name in awaited}
         return {name: download.size for name, download in downloads.items() if download}
 

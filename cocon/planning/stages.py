@@ -261,7 +261,7 @@ class Plan:
         if tried := self._tried_seconds(f"{stage} {name}", job):
             seconds = tried / training_cost
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
-        loaders = job.threads_with(job.gpus) - job.gpus if gpus else None
+        loaders = job.threads_with(job.gpus, views) - job.gpus if gpus else None
         footprints = self.measured.footprints
         weights = sum(footprints[view].stored for view in views if view in footprints)
         return PlannedJobs(
@@ -277,7 +277,7 @@ class Plan:
 
     def _repeated_share(self, section: Stage, views: Sequence[str], processes: int) -> float:
         """Return the share of a step's activations that do not fit, so that their passes are repeated."""
-        if not section.caches_gradients(processes):
+        if not (self._gpu or section.caches_gradients(processes)):
             return 0.0
         clips = section.contrasted_clips(processes) / processes
         needed_mb = clips * sum(memory.activations(self.recipe, view) for view in views)
@@ -343,7 +343,7 @@ class Plan:
         trained = self._tried_seconds(f"{protocol} {view}", job) or trained
         batch = section.model_copy(update={"batch_size": min(section.batch_size, max(1, roles.train))})
         clips = section.whole_epochs(_steps(roles.train, batch)) * roles.train
-        loaders = job.threads_with(1) - 1 if self._gpu else None
+        loaders = job.threads_with(1, [view]) - 1 if self._gpu else None
         passes = roles.test * section.test_crops
         if section.head == "probe":  # it is fitted on the training videos, and mirrors every window
             fits = 2 if section.refit else 1

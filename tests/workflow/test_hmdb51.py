@@ -39,6 +39,13 @@ def test_a_dry_run_in_a_fresh_clone_says_what_it_takes(workflow) -> None:
     assert not (workflow.folder / "data").exists()
 
 
+def test_a_dry_run_counts_no_download_for_a_copy(workflow) -> None:
+    put(workflow.folder / "data/ucf101/train/Archery/v_Archery_g01_c01.avi")
+    output = workflow.shown("eval_hmdb51", "--config", "device=cpu")
+    assert "download: HMDB51 2.1 GB" in output
+    assert output.count("--only-lists") == 1
+
+
 def test_a_dry_run_ends_with_its_plan_and_refuses_an_unknown_class(workflow) -> None:
     last_lines = workflow.run("-n", "eval_hmdb51", "--config", "device=cpu").splitlines()[-22:]
     for text in ("HMDB51, pretrained on UCF101", "extract views", "fine-tune"):

@@ -110,8 +110,6 @@ def get(
 
 def room_needed(settings: Any) -> int:
     """Estimate the bytes that a run's download adds to the disk. Videos are as large as their archives."""
-    if has_own_copy(settings):
-        return 0
     published = source(settings.kind).download
     size = published.size if published else 0
     if settings.from_archives:  # these are on a disk already, perhaps among unrelated files

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import Ucf101Dataset
+from cocon.datasets.findings import against_official
 from cocon.datasets.public.local_copy import note_on_conversion
 from cocon.datasets.registry import list_videos
 from tests.datasets.cases import public, put, refusal
@@ -80,3 +81,9 @@ def test_the_note_counts_what_is_not_the_published_file(ucf: Ucf101Dataset) -> N
         put(ucf.videos / name)
         note = note_on_conversion("ucf101", list_videos(ucf))
         assert note == f"1 of the 2 videos of UCF101 are not the published files, but {form}."
+
+
+def test_splits_without_lists_are_not_called_wrong(ucf: Ucf101Dataset) -> None:
+    sentences = " ".join(finding.sentence for finding in against_official(ucf, list_videos(ucf)))
+    assert "split 1" in sentences
+    assert "split 2" not in sentences
