@@ -44,18 +44,16 @@ class FileRow(NamedTuple):
     others: Mapping[str, str] = {}
 
 
-def table_file(settings: Dataset | None) -> Path | None:
-    """Return the path of a data set's table, or None if the settings are not those of a project."""
-    if isinstance(settings, FolderDataset) and settings.known_files:
-        return settings.known_files.with_suffix(".csv")
-    return None
+def with_table(ledger: Path) -> tuple[Path, Path]:
+    """Return the path of a ledger, and that of the table beside it."""
+    return ledger, ledger.with_suffix(".csv")
 
 
 def read_file_rows(settings: Dataset | None) -> Sequence[FileRow]:
     """Return the rows without their other columns; none before the first run, or if the table is damaged."""
     with suppress(OSError, ValueError, KeyError, TypeError, csv.Error):
-        if path := table_file(settings):
-            return _parsed(path.read_bytes())
+        if isinstance(settings, FolderDataset) and settings.known_files:
+            return _parsed(with_table(settings.known_files)[1].read_bytes())
     return ()
 
 

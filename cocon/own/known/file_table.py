@@ -9,7 +9,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.known.files import KnownFiles, path_from, whole_id
 from cocon.datasets.known.ledger import files_in_results, read_known_files
 from cocon.datasets.known.recognition import look_at
-from cocon.datasets.known.table import FileRow, read_file_rows, rows_at, table_file, write_file_rows
+from cocon.datasets.known.table import FileRow, read_file_rows, rows_at, with_table, write_file_rows
 from cocon.datasets.label_sets import SEPARATOR
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
@@ -61,9 +61,9 @@ def with_last_run(settings: FolderDataset, clips: Sequence[Clip]) -> list[Clip]:
 
 def note_file_rows(settings: FolderDataset, listing: Listing) -> None:
     """Write the table of a listing, unless the results are read-only."""
-    table = table_file(settings)
-    if not table:
+    if not settings.known_files:
         return
+    _, table = with_table(settings.known_files)
     videos = listing.rows
     parts_by_name = defaultdict(list)
     original_of = {}
