@@ -1,7 +1,6 @@
 """Remembers the files that we wrote, so that a person's later corrections are never overwritten.
 
 A hidden file in their folder has a line for each: the sha256 of its content, and a fingerprint of its name.
-The formats that can be given back as labels are also noted in the user's cache, where any copy finds them.
 """
 
 import contextlib
@@ -14,31 +13,17 @@ from pathlib import Path
 
 from cocon.errors import OutputError
 from cocon.files import atomic_path, fingerprint, sha256_of
-from cocon.files.assets import cache_folder
 from cocon.files.atomic import GUARD
 
 log = logging.getLogger(__name__)
 
 RECORD = ".cocon_written"
-_FORMATS_OF_LABELS = (".csv", ".eaf", ".vtt")
 
 
 def is_unchanged(path: Path) -> bool:
     """Return whether a file is exactly as we wrote it."""
     record = noted_beside(path)
     return bool(record) and sha256_of(path) in record
-
-
-def is_unchanged_wherever_written(path: Path) -> bool:
-    """Return whether a file is exactly as we wrote it, even if it has been moved or copied since.
-
-    If another user or machine has written it, it must come from a folder above it, from the working folder,
-    or from one directly in the working folder.
-    """
-    digest = sha256_of(path)
-    records = {folder / RECORD for folder in (*path.absolute().parents, Path.cwd())}
-    records.update(Path.cwd().glob(f"*/{RECORD}"))
-    return os.path.exists(_note_in_cache(digest)) or any(digest in noted_beside(record) for record in records)
 
 
 def refuse_corrected(path: Path) -> None:
@@ -61,23 +46,10 @@ def replacing(path: Path) -> Iterator[None]:
             copy.unlink()
         elif copy:
             log.warning("%s may have been edited by hand: it is kept as %s", path, copy.name)
-    _note(path)
-
-
-def _note(path: Path) -> None:
-    """Note a file as ours where that is possible. Otherwise it only gets a copy the next time."""
-    with contextlib.suppress(OSError):
-        digest = sha256_of(path)
-        with contextlib.suppress(OSError), path.with_name(RECORD).open("a", encoding="ascii") as record:
-            record.write(f"{digest} {fingerprint(path.name)}\n")  # lines of parallel runs do not mix
-        if path.suffix.lower() in _FORMATS_OF_LABELS:
-            _note_in_cache(digest).parent.mkdir(parents=True, exist_ok=True)
-            _note_in_cache(digest).touch()
-
-
-def _note_in_cache(digest: str) -> Path:
-    """Return the empty file which says that we have written some content."""
-    return cache_folder() / "written" / digest
+    with contextlib.suppress(OSError):  # without its line, the file only gets a copy the next time
+        line = f"{sha256_of(path)} {fingerprint(path.name)}\n"
+        with path.with_name(RECORD).open("a", encoding="ascii") as record:
+            record.write(line)  # lines of parallel runs do not mix
 
 
 @contextlib.contextmanager

@@ -54,6 +54,7 @@ class ModelReader(LabelReader):
                 for video in named(table.columns, [self.noted.video]).values():
                     table.rename(video, "video")
             columns = self._columns_for(table.columns)
+            self.drop_predictions(table)
             if columns.label:
                 name_asked_labels(table, columns)
             else:
@@ -63,7 +64,6 @@ class ModelReader(LabelReader):
 
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:
         """Warn if the labels seem to be in an unread column, or if a class has neither yes nor no."""
-        self.refuse_predictions(table)
         if "label" not in table.columns:
             self._advise_column_of_labels(table)
         stray = stray_cell(table, set(table.sources) & set(table.columns))

@@ -50,6 +50,7 @@ class TrainingReader(LabelReader):
     def open(self, path: Path, folders: Sequence[Path], also: Sequence[str] = ()) -> Iterator[Table]:
         """Take the labels from the columns that the user has named, or else from the usual ones."""
         with open_videos(path, folders, self.columns, also=also) as table:
+            self.drop_predictions(table)
             if self.columns.label:
                 name_asked_labels(table, self.columns)
             else:
@@ -85,7 +86,6 @@ class TrainingReader(LabelReader):
 
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:
         """Raise SeveralLabelsError if the table shows several labels, and this reader is of one."""
-        self.refuse_predictions(table)
         if "label" in table.columns:
             if not self.several and (sign := self.sign_of_several_labels(table, keys)):
                 raise SeveralLabelsError(sign)

@@ -14,9 +14,8 @@ from pathlib import Path
 
 from cocon.config.schema import Columns
 from cocon.datasets.manifest import Video
-from cocon.errors import DatasetError
-from cocon.files.written import is_unchanged_wherever_written
 from cocon.own.tables.columns import Row
+from cocon.own.tables.predictions import drop_predicted_rows
 from cocon.own.tables.time_columns import RangeColumns
 from cocon.text.tables import Table
 
@@ -39,15 +38,10 @@ class LabelReader(ABC):
     ) -> AbstractContextManager[Table]:
         """Open a table as :func:`~cocon.own.labels.table.open_videos` does, and find its "label"."""
 
-    def refuse_predictions(self, table: Table) -> None:
-        """Raise DatasetError if the labels are a model's, in a file that nobody has changed."""
-        reads_label = not self.columns.label or "label" in self.columns.label
-        has_scores = {"label", "score"} <= set(table.titles)
-        if reads_label and has_scores and is_unchanged_wherever_written(table.path):
-            raise DatasetError(
-                f"{table.place} has only predictions, which nobody has corrected",
-                "correct its labels and save it, or give a table of true labels",
-            )
+    def drop_predictions(self, table: Table) -> None:
+        """Leave out the labels of a model that nobody has corrected; raise DatasetError if these are all."""
+        if not self.columns.label or "label" in self.columns.label:
+            drop_predicted_rows(table)
 
     @abstractmethod
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:

@@ -8,7 +8,7 @@ from typing import Self
 from cocon.datasets.manifest import Video, splits_of
 from cocon.files import write_csv
 from cocon.files.videos import video_id
-from cocon.own.tables.columns import PROJECT
+from cocon.own.tables.columns import PROJECT, with_safe_times
 from cocon.video import Footage
 
 Row = dict[str, str]
@@ -61,7 +61,7 @@ class LabelTable:
     def write(self, path: Path) -> None:
         """Write it as CSV, the rows to label first."""
         others = [row for name, row in self.rows.items() if name not in self.suggested]
-        rows = (row | {PROJECT: self.project} for row in (*self.suggested.values(), *others))
+        rows = (with_safe_times(row) | {PROJECT: self.project} for row in (*self.suggested.values(), *others))
         write_csv(path, rows, self.columns)
 
 

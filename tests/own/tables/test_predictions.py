@@ -6,10 +6,17 @@ from pathlib import Path
 
 import pytest
 
+from cocon.config.schema import FolderDataset
 from cocon.errors import DatasetError
+from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.results import Results
+from cocon.own.labels.for_model import ModelReader
+from cocon.own.labels.for_training import TrainingReader
+from cocon.own.tables.inputs import videos_from
 from cocon.own.tables.predictions import SEAL
 from cocon.timelines.annotations import NONE
 from cocon.timelines.annotations.read import read_annotations
+from cocon.timelines.recordings.rows import read_table
 from tests.inference.project import write_video
 from tests.spreadsheets import LIBREOFFICE, SAVED_AGAIN, Row, changed, rearranged, save_again
 
@@ -99,3 +106,38 @@ def test_predictions_without_seals_are_known_by_their_noted_hash_or_asked_about(
     assert recordings_in("found.csv") == {"b.mp4"}, "the file of one recording was changed for that one"
     save_again("former.csv", "found.csv", changed("a.mp4", score=""), changed("b.mp4", score=""))
     assert recordings_in("found.csv") == {"a.mp4", "b.mp4"}
+
+
+def predict_clips(top_k: int = 1) -> None:
+    scores = {"walk": 0.7, "run": 0.3}
+    results = [Result(name, Path(name), scores=scores).decoded() for name in ("a.mp4", "b.mp4")]
+    Results(results, timeline=False).save("clips.csv", top_k=top_k)
+
+
+@pytest.mark.parametrize("reader", [TrainingReader(), ModelReader(classes=("run", "walk"))])
+@pytest.mark.parametrize("top_k", [1, 2])
+def test_of_clips_only_the_corrected_ones_have_labels(
+    reader: TrainingReader | ModelReader, top_k: int
+) -> None:
+    predict_clips(top_k)
+    save_again("clips.csv", "clips.xlsx", rearranged)
+    with pytest.raises(DatasetError, match=ONLY_PREDICTIONS):
+        videos_from(["clips.xlsx"], labels=reader)
+    save_again("clips.csv", "clips.xlsx", rearranged, changed("b.mp4", label="run"))
+    found = videos_from(["clips.xlsx"], labels=reader)
+    assert [(video.path.name, video.label) for video in found] == [("b.mp4", "run")]
+
+
+def test_predictions_of_clips_are_no_labels_of_whole_recordings_and_still_list_their_videos() -> None:
+    predict_clips()
+    settings = FolderDataset(
+        kind="folder", recipe="", shards=1, videos=".", table="clips.csv", untrimmed=True
+    )
+    with pytest.raises(DatasetError, match=ONLY_PREDICTIONS):
+        read_table(settings)
+    assert len(videos_from(["clips.csv"])) == 2
+
+
+def test_a_users_own_scores_and_reasons_are_no_predictions() -> None:
+    Path("mine.csv").write_text("video,label,score,reason\na.mp4,walk,4,steady\nb.mp4,run,2,slow\n")
+    assert [video.label for video in videos_from(["mine.csv"], labels=TrainingReader())] == ["walk", "run"]
