@@ -13,7 +13,7 @@ from cocon.own.split.scenes import Candidate, Labels, candidates_by_scenes
 #: One clip in this many is tested.
 TEST_ONE_IN = 4
 #: The test shares of a class that count as about a quarter.
-FEWEST = 0.125
+FEWEST = 0.1
 _MOST = 0.4
 #: A class with a smaller test share takes further groups, even if that brings others beyond their quarter.
 _SHORT = 0.2

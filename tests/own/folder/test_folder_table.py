@@ -112,6 +112,12 @@ def test_tracks_are_grouped_by_their_names_and_not_decoded(
     assert not untested(table)
 
 
+def test_a_recording_may_give_nine_tenths_of_a_class(tmp_path: Path) -> None:
+    sizes = {"sit/rec1": 17, "sit/rec2": 1, "sit/rec3": 1, "walk/rec4": 18, "walk/rec5": 2}
+    table = table_of(tmp_path, *(f"{name}_{n}.mp4" for name, size in sizes.items() for n in range(size)))
+    assert {row.group for row in table.rows if row.split == "train"} == {"rec1", "rec4"}
+
+
 def test_the_smaller_recording_of_a_sensor_is_tested_whatever_its_name(tmp_path: Path) -> None:
     stems = [*(f"rec1_{n}" for n in range(4)), *(f"rec2_{n}" for n in range(16))]
     for label, stem in product(("sit", "walk"), stems):

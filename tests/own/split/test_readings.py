@@ -132,7 +132,7 @@ def through_every_entrance() -> Rows:
 def assert_quarters(rows: Rows) -> None:
     sizes = Counter(label for label, _, _ in rows.values())
     tested = Counter(label for label, role, _ in rows.values() if role == "test")
-    assert all(size / 8 <= tested[label] <= 0.4 * size for label, size in sizes.items()), tested
+    assert all(size / 10 <= tested[label] <= 0.4 * size for label, size in sizes.items()), tested
 
 
 def divided(rows: Rows, clips: Mapping[str, tuple[str, int]]) -> set[int]:
