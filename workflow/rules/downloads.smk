@@ -20,7 +20,7 @@ checkpoint get:
     params:
         options=options_of(extraction.get),
         scope=lambda wildcards: downloads.scope_of_download(
-            CONFIG, workflow.dag_settings.targets, wildcards.dataset
+            CONFIG, SESSION.request.targets, wildcards.dataset
         ),
         record=record_of(extraction.get),
     message:

@@ -16,6 +16,7 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.datasets.label_sets import labels_in
 from cocon.errors import DatasetError
+from cocon.files.file_managers import is_hidden
 from cocon.own.tables.columns import check_found, known_names, usual_column
 from cocon.own.tables.predictions import PredictionsError
 from cocon.signals.recordings import signal_at
@@ -200,7 +201,7 @@ def annotation_files(source: Path) -> list[Path]:
         return [source, beside] if source.suffix.lower() == ".json" and beside.is_file() else [source]
     paths = []
     for folder, folders, files in os.walk(source):
-        folders[:] = [name for name in folders if not name.startswith(".")]
+        folders[:] = [name for name in folders if not is_hidden(name)]
         paths += [
             Path(folder, name)
             for name in files
