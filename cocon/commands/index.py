@@ -10,7 +10,6 @@ import logging
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset, Dataset
-from cocon.datasets.elsewhere import stand_ins_of
 from cocon.datasets.equal_files import with_copies_marked
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, members_of, states_of, table_of, tracked
@@ -22,7 +21,6 @@ from cocon.datasets.shard_lists import read_shard_list
 from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
 from cocon.files import output_file
-from cocon.files.absent_videos import use_stand_ins
 from cocon.registry.forms import CLIPS
 
 log = logging.getLogger(__name__)
@@ -70,8 +68,6 @@ def run(args: argparse.Namespace) -> None:
             _write(planned, settings, args)
             return
 
-    if results:
-        use_stand_ins(stand_ins_of(settings, results))
     # Tracks and sensors beside the videos change only the split, and their many files take time to check.
     needed = {name: view for name, view in settings.observed.items() if not view.files or view.is_video}
     needs_all = settings.form != CLIPS or args.shard is None

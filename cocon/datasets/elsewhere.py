@@ -4,15 +4,14 @@ A folder that has lost only some videos is not elsewhere: those have been delete
 """
 
 import os
-from collections import defaultdict
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 from cocon.config.schema import Dataset, FolderDataset
-from cocon.datasets.known.ledger import has_ledger, read_notes
+from cocon.datasets.known.ledger import read_ledger
 from cocon.datasets.known.notes import VideoNotes
-from cocon.files.absent_videos import FINGERPRINT, StandIns
+from cocon.errors import DatasetError
+from cocon.files import absent_videos
 from cocon.files.videos import videos_below
 from cocon.video import Footage
 
@@ -22,50 +21,39 @@ def place_of_videos(settings: Dataset) -> list[str]:
     return [os.getcwd(), os.path.abspath(getattr(settings, "videos", ""))]
 
 
-def stand_ins_of(settings: Dataset, results: Path) -> StandIns:
-    """Return the videos of the last run, and those of its cameras, if a data set's folder has none.
+def look_for_videos(settings: FolderDataset) -> None:
+    """If a data set's folder has no videos, let those of its last run stand in, and those of its cameras.
 
-    Args:
-        settings: the data set.
-        results: the folder of its results.
+    Raises:
+        DatasetError: there is no such folder, and no run has noted its videos.
     """
-    if not isinstance(settings, FolderDataset) or settings.in_place_of_videos:
-        return StandIns({}, {})
-    folders = [os.path.abspath(folder) for folder in (settings.videos, *settings.second_cameras.values())]
-    if not has_ledger(results) or _has_videos(settings.videos):
-        return StandIns(dict.fromkeys(folders, ()), {})
+    if settings.known_files and not settings.in_place_of_videos:
+        folders = [os.path.abspath(folder) for folder in (settings.videos, *settings.second_cameras.values())]
+        absent_videos.files_by_folder.update(dict.fromkeys(folders, ()))  # the videos may have come back
+        notes = read_ledger(settings.known_files).notes
+        if notes.videos and not _has_videos(settings.videos):
+            _recall(notes, settings, folders)
+    if not settings.videos.is_dir() and not absent_videos.is_absent(settings.videos):
+        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
 
-    notes = read_notes(results)
+
+def _recall(notes: VideoNotes, settings: FolderDataset, folders: list[str]) -> None:
+    """Let the notes answer for those of some folders that have no videos, under today's paths."""
     moves = dict(zip(notes.place, place_of_videos(settings), strict=False))
-    videos = {_moved(note.path, moves) for note in notes.videos.values()}
-    files = {file for video in videos for file in Footage.of(video).files}
-    files_by_folder = {folder: _absent_files(Path(folder), files) for folder in folders}
-    return StandIns(files_by_folder, _measurements(notes, moves))
-
-
-def _absent_files(folder: Path, noted: set[Path]) -> set[str]:
-    """Return the noted files below a folder, or none if it has videos."""
-    if _has_videos(folder):
-        return set()
-    return {str(file) for file in noted if file.is_relative_to(folder)}
-
-
-def _measurements(notes: VideoNotes, moves: Mapping[str, str]) -> dict[str, dict[str, Any]]:
-    """Return all that the notes say about the content of each video, by its path of today."""
-    measurements: dict[str, dict[str, Any]] = defaultdict(dict)
-    for note in notes.videos.values():
-        measurements[_moved(note.path, moves)][FINGERPRINT] = note.fingerprint
+    fingerprints = {_moved(note.path, moves): note.fingerprint for note in notes.videos.values()}
+    absent_videos.fingerprints.update(fingerprints)
     for path, values in notes.measured.items():
-        measurements[_moved(path, moves)].update(values)
-    return measurements
+        absent_videos.measurements[_moved(path, moves)].update(values)
+    files = {file for video in fingerprints for file in Footage.of(video).files}
+    for folder in [folder for folder in folders if not _has_videos(Path(folder))]:
+        absent_videos.files_by_folder[folder] = {str(file) for file in files if file.is_relative_to(folder)}
 
 
 def _has_videos(folder: Path) -> bool:
     if not folder.is_dir():
         return folder.exists()
     try:
-        videos = videos_below(folder, only_on_disk=True)
-        return any(map(os.path.exists, videos))  # a copy may hold links that lead nowhere
+        return any(map(os.path.exists, videos_below(folder)))  # a copy may hold links that lead nowhere
     except OSError:  # a table may name the videos of folders that cannot be listed
         return True
 

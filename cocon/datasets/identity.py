@@ -40,7 +40,7 @@ def states_of(videos: Iterable[Video], reading: Reading) -> dict[str, FileState]
 def fingerprint_of(path: Path) -> str:
     """Return the :func:`~cocon.files.sampled_hash.sampled_hash` of a video. A process reads each once."""
     if absent_videos.is_absent(path):
-        return absent_videos.noted_fingerprint(path)
+        return absent_videos.fingerprints.get(os.path.abspath(path), "")
     return _sampled_hash(os.path.abspath(path), FileState.on_disk(path))
 
 

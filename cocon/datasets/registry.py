@@ -10,7 +10,8 @@ from operator import attrgetter
 from pkgutil import resolve_name
 from typing import Any
 
-from cocon.datasets.elsewhere import stand_ins_of
+from cocon.config.schema import FolderDataset
+from cocon.datasets.elsewhere import look_for_videos
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
@@ -18,7 +19,6 @@ from cocon.datasets.public.chosen_classes import check_names, videos_of_classes
 from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import ConfigError, DatasetError
-from cocon.files.absent_videos import use_stand_ins
 from cocon.files.read_once import open_cache
 from cocon.registry.forms import CLIPS, code_or, form_named
 from cocon.shards.format import FileState
@@ -81,8 +81,9 @@ def listing_of(settings: Any) -> Listing:
     if key not in listings:
         make_listing = code_or(form_named(settings.form).listing, list_clips)
         with reading_of(settings).applied():
-            if known_files := getattr(settings, "known_files", None):
-                use_stand_ins(stand_ins_of(settings, known_files.parent))
+            if isinstance(settings, FolderDataset):
+                _require_own_data()
+                look_for_videos(settings)
             listings[key] = make_listing(settings)
     return listings[key]
 

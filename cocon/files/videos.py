@@ -39,7 +39,6 @@ def videos_below(
     *,
     all_formats: bool = True,
     left_out: list[Path] | None = None,
-    only_on_disk: bool = False,
 ) -> Iterator[Path]:
     """Yield the videos in a folder and its subfolders, sorted by name.
 
@@ -52,9 +51,8 @@ def videos_below(
         above: the real paths of the parent folders, by which the recursion detects cycles of links.
         all_formats: whether to accept all that the decoder reads, or only :data:`VIDEO_SUFFIXES`.
         left_out: a list that receives the skipped paths, except hidden ones.
-        only_on_disk: whether to look into the folder even if it counts as being on another machine.
     """
-    if not only_on_disk and is_absent(folder):
+    if is_absent(folder):
         yield from absent_below(folder)
         return
     above |= {os.path.realpath(folder)}
@@ -74,9 +72,7 @@ def videos_below(
         elif all_formats and is_picture_folder(path):
             is_video = entry.name not in video_stems
         else:
-            yield from videos_below(
-                path, above, all_formats=all_formats, left_out=left_out, only_on_disk=only_on_disk
-            )
+            yield from videos_below(path, above, all_formats=all_formats, left_out=left_out)
             continue
         if is_video:
             yield path

@@ -4,8 +4,9 @@ import json
 import shutil
 from pathlib import Path
 
-from cocon.datasets.elsewhere import stand_ins_of
+from cocon.datasets.elsewhere import look_for_videos
 from cocon.datasets.known.ledger import read_known_files, read_ledger, read_notes
+from cocon.files.videos import videos_below
 from tests.own.known.projects import OWN_TABLE, SmallProject
 from tests.own.known.test_ledger import contents_of
 
@@ -45,5 +46,5 @@ def test_a_clip_that_had_left_does_not_stand_in_on_another_machine(tmp_path: Pat
     split_into_two_files(results)
     videos = project.section.videos
     shutil.rmtree(videos)
-    files = stand_ins_of(project.section, results).files_by_folder[str(videos)]
-    assert files == {str(videos / known["file"]["video"]) for known in stayed}
+    look_for_videos(project.section)
+    assert set(videos_below(videos)) == {videos / known["file"]["video"] for known in stayed}

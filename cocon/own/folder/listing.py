@@ -17,7 +17,6 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, UNUSED, Video
 from cocon.datasets.pairing import pair_files
 from cocon.errors import DatasetError
-from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, videos_below
 from cocon.own.folder.completion import completed, split_known
 from cocon.own.folder.folder_table import clips_in_folder, is_split_by_folders
@@ -60,8 +59,6 @@ def list_videos(settings: FolderDataset) -> list[Video]:
             other or the folds, a split has an unknown name, a test video has no label, a video has several,
             one class is written in two ways, or a range is wrong.
     """
-    if not settings.videos.is_dir() and not is_absent(settings.videos):
-        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
     if not settings.table:
         return _from_folders(settings)
     columns, rows, ranges = in_table(settings, settings.table)

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection
 from pathlib import Path, PurePosixPath
 
-from cocon.files.absent_videos import is_absent, stands_in
+from cocon.files.absent_videos import stands_in
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, video_id, videos_below
 from cocon.own.folder.levels import role_in_name
 
@@ -21,10 +21,10 @@ def completed_names(names: Collection[str], folder: Path, role: str = "") -> dic
         folder: where the videos lie, at any depth.
         role: the split of the list. Of several fitting videos, one in a folder of that split wins.
     """
-    if not names or not (folder.is_dir() or is_absent(folder)):
+    if not names:
         return {}
     paths_by_name: dict[str, list[str]] = defaultdict(list)
-    with contextlib.suppress(PermissionError):  # the names are then reported as missing
+    with contextlib.suppress(OSError):  # the names are then reported as missing
         for file in videos_below(folder):
             for name in {file.name, video_id(PurePosixPath(file.name), file)}:
                 paths_by_name[name].append(file.relative_to(folder).as_posix())

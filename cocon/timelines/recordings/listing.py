@@ -20,7 +20,6 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.ranges import by_file, overlapping
 from cocon.datasets.splits import pretraining_videos
 from cocon.errors import CoConError, DatasetError
-from cocon.files.absent_videos import is_absent
 from cocon.own.known.refusals import naming_moved_files
 from cocon.own.partners.cameras import second_chunks
 from cocon.own.partners.observed import observed_files, with_own_files
@@ -154,8 +153,6 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
 
 
 def _list_recordings(settings: FolderDataset) -> Untrimmed:
-    if not settings.videos.is_dir() and not is_absent(settings.videos):
-        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
     with with_own_files(settings):
         table = read_table(settings, needs_event=True)
         recordings = recordings_of(settings, table.rows)

@@ -207,10 +207,10 @@ class Fingerprints:
         files = {_file_of(os.path.abspath(path)) for paths in self._paths.values() for path in paths.values()}
         files |= set(map(os.path.dirname, files))
         measured: dict[str, dict[str, object]] = defaultdict(dict)
-        for source in (self.stored.measured, absent_videos.all_measurements()):
+        for source in (self.stored.measured, absent_videos.measurements):
             for path, values in source.items():
                 for name, value in values.items():
-                    if name != absent_videos.FINGERPRINT and _file_of(path) in files:
+                    if _file_of(path) in files:
                         measured[path][name] = list(value) if isinstance(value, tuple) else value
         return dict(measured)
 

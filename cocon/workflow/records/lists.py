@@ -18,7 +18,6 @@ from typing import Any
 from cocon.config.advised_commands import run_command
 from cocon.config.schema import Config, FolderDataset
 from cocon.config.schema.extraction import decoding_of
-from cocon.datasets.elsewhere import stand_ins_of
 from cocon.datasets.findings import check_videos, named
 from cocon.datasets.frame_folders import reading_of, review_frame_folders
 from cocon.datasets.identity import (
@@ -48,7 +47,7 @@ from cocon.datasets.splits import (
     with_labels_to_choose_by,
 )
 from cocon.errors import CoConError
-from cocon.files.absent_videos import is_absent, use_stand_ins
+from cocon.files.absent_videos import is_absent
 from cocon.registry.views import view_named
 from cocon.shards import Shard
 from cocon.shards.format import UNKNOWN, FileState
@@ -112,7 +111,6 @@ class VideoLists:
             return self.listing(self.config.original_of(dataset))
         settings = self.config.datasets[dataset]
         with errors_named(dataset), reading_of(settings).applied():
-            use_stand_ins(stand_ins_of(settings, self.config.results / dataset))
             listing = listing_of(settings)
             if self.look:
                 self._review(dataset, listing)

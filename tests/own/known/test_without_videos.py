@@ -1,0 +1,73 @@
+"""A machine that has a project's results, but not its videos, lists what the first machine has listed."""
+
+import csv
+import shutil
+from pathlib import Path
+
+import pytest
+
+from cocon.datasets.known.table import read_file_rows
+from cocon.files import absent_videos
+from tests.own.known.projects import KINDS, OWN_TABLE, RECORDINGS, SmallProject
+
+
+def leave_the_videos_behind(project: SmallProject) -> None:
+    """Delete the videos of both cameras, and all that this process knows about them."""
+    for folder in ("videos", "side"):
+        shutil.rmtree(project.root / folder)
+    absent_videos.measurements.clear()
+    absent_videos.fingerprints.clear()
+
+
+def edit_row(project: SmallProject, video: str, **cells: str) -> None:
+    with project.table.open(newline="", encoding="utf-8-sig") as file:
+        rows = [row | cells if row["video"] == video else row for row in csv.DictReader(file)]
+    with project.table.open("w", newline="") as file:
+        writer = csv.DictWriter(file, list(rows[0]))
+        writer.writeheader()
+        writer.writerows(rows)
+
+
+@pytest.mark.parametrize("has_table_of_files", [True, False], ids=["today", "earlier release"])
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_lists_stay_the_same(tmp_path: Path, kind: str, has_table_of_files: bool) -> None:
+    project = SmallProject(tmp_path, kind)
+    then = project.run()
+    states = project.project.lists.files("mine")
+    uses = [(row.file.video, *row[1:]) for row in read_file_rows(project.section)]
+    leave_the_videos_behind(project)
+    if not has_table_of_files:
+        (tmp_path / "results/mine/known_files.csv").unlink()
+
+    for _ in range(2):
+        now = project.run()
+        assert now.videos == then.videos
+        assert now.stored == then.stored
+        assert now.pretrained == then.pretrained
+        assert now.second_videos == then.second_videos
+        assert now.observed["imu"].files == then.observed["imu"].files
+        assert project.project.lists.files("mine") == states
+        assert [(row.file.video, *row[1:]) for row in read_file_rows(project.section)] == uses
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_an_edited_label_counts(tmp_path: Path, kind: str) -> None:
+    project = SmallProject(tmp_path, kind)
+    leave_the_videos_behind(project)
+    edit_row(project, "run/1.mp4", label="walk")
+    assert [row.label for row in project.run().rows if row.path.match("run/1.mp4")] == ["walk"]
+
+
+def test_an_edited_split_counts(tmp_path: Path) -> None:
+    project = SmallProject(tmp_path, OWN_TABLE)
+    leave_the_videos_behind(project)
+    edit_row(project, "run/1.mp4", split="test")
+    tested = [video.id for video in project.run().videos if video.splits["1"] == "test"]
+    assert tested == ["run/1", "run/4", "walk/4"]
+
+
+def test_an_edited_event_counts(tmp_path: Path) -> None:
+    project = SmallProject(tmp_path, RECORDINGS)
+    leave_the_videos_behind(project)
+    edit_row(project, "run/1.mp4", end="0.6")
+    assert [row.span for row in project.run().rows if row.path.match("run/1.mp4")] == [(0.2, 0.6)]
