@@ -7,13 +7,14 @@ selects a few candidates, which are then compared frame by frame. Cropped or pad
 
 import contextlib
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import islice
 from pathlib import Path
 
 import numpy as np
 
+from cocon.shards import ShardSet
 from cocon.text.progress import COMPARING, progress_of
 from cocon.video import Span, VideoError, open_video
 
@@ -86,27 +87,31 @@ def sketch(signature_THW: np.ndarray) -> np.ndarray:
     return np.asarray(units_2HW / (np.linalg.norm(units_2HW) + 1e-6), np.float32)
 
 
+def stored_signature(shards: ShardSet, video: str) -> np.ndarray:
+    """Return the :func:`signature` of a video in the shards of a view."""
+    return signature(shards.read(video, range(min(FRAMES, shards.videos[video].frames))))
+
+
 def find_copies(
-    queries: Mapping[str, np.ndarray],
-    gallery: Mapping[str, np.ndarray],
-    sketches: Mapping[str, np.ndarray] | None = None,
+    query_ids: Sequence[str],
+    gallery_ids: Sequence[str],
+    sketches: Mapping[str, np.ndarray],
+    signature_of: Callable[[str], np.ndarray],
 ) -> Iterator[tuple[str, str, float]]:
     """Yield each query's copies in the gallery as (query id, gallery id, similarity up to 1).
 
     Args:
-        queries: non-empty signatures by id. At most five copies are found for each.
-        gallery: the signatures to search. It may include the queries; no video is a copy of itself.
-        sketches: precomputed sketches of all these videos. With them, only the signatures of candidates are
-            looked up.
+        query_ids: the videos whose copies are wanted. At most five are found for each.
+        gallery_ids: the videos to search. They may include the queries; no video is a copy of itself.
+        sketches: the sketch of each of these videos.
+        signature_of: returns a video's signature. Only candidates are read, since all may exceed the memory.
     """
-    if not queries or not gallery:
+    if not query_ids or not gallery_ids:
         return
-    if sketches is None:
-        sketches = {video: sketch(frames) for side in (queries, gallery) for video, frames in side.items()}
-    for video, candidates in candidates_of(list(queries), list(gallery), sketches):
+    for video, candidates in candidates_of(query_ids, gallery_ids, sketches):
         for other, is_mirrored in candidates:
-            query_THW = queries[video][..., ::-1] if is_mirrored else queries[video]
-            score = similarity(query_THW, gallery[other], exact_from=COPY_SIMILARITY)
+            query_THW = signature_of(video)[..., ::-1] if is_mirrored else signature_of(video)
+            score = similarity(query_THW, signature_of(other), exact_from=COPY_SIMILARITY)
             if score >= COPY_SIMILARITY:
                 yield video, other, score
 

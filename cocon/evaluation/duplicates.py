@@ -1,12 +1,12 @@
 """Finds test videos that are copies of training videos or show the same scene, in their stored frames."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from functools import lru_cache, partial
 from itertools import chain
 
 import numpy as np
 
-from cocon.datasets.copies import FRAMES, SKETCH_FRAMES, find_copies, signature, sketch
+from cocon.datasets.copies import FRAMES, SKETCH_FRAMES, find_copies, signature, sketch, stored_signature
 from cocon.datasets.labelled_split import Split
 from cocon.datasets.manifest import TRAIN, Video, videos_of
 from cocon.datasets.scenes import colour_histogram
@@ -14,28 +14,6 @@ from cocon.evaluation.audit import MOST_SCENES, Duplicates
 from cocon.evaluation.same_scene import Scenes
 from cocon.registry.views import PHOTOGRAPH, view_named
 from cocon.shards import ShardSet
-
-
-@lru_cache(maxsize=1024)
-def _signature(shards: ShardSet, video: str) -> np.ndarray:
-    return signature(shards.read(video, range(min(FRAMES, shards.videos[video].frames))))
-
-
-class _Signatures(Mapping[str, np.ndarray]):
-    """The signatures of videos, read on demand because those of a large data set exceed the memory."""
-
-    def __init__(self, shards: ShardSet, ids: Sequence[str]) -> None:
-        self._shards = shards
-        self._ids = ids
-
-    def __getitem__(self, video: str) -> np.ndarray:
-        return _signature(self._shards, video)
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._ids)
-
-    def __len__(self) -> int:
-        return len(self._ids)
 
 
 def spaced_frames(shards: ShardSet, video: str) -> np.ndarray:
@@ -83,12 +61,14 @@ def find_duplicates(
                 sketches[video] = sketch(signature(frames_THWC))
     scenes = Scenes(histograms, partial(spaced_frames, shards)) if histograms else None
 
+    signature_of = lru_cache(maxsize=1024)(partial(stored_signature, shards))
     duplicates = {}
     for split in splits:
-        test = _Signatures(shards, [video for video in split.test if video in sketches])
-        train = _Signatures(shards, [video for video in trained[split.name] if video in sketches])
+        test = [video for video in split.test if video in sketches]
+        train = [video for video in trained[split.name] if video in sketches]
+        found = find_copies(test, train, sketches, signature_of)
         copies: dict[str, str] = {}
-        for video, original, _ in sorted(find_copies(test, train, sketches), key=lambda pair: -pair[2]):
+        for video, original, _ in sorted(found, key=lambda pair: -pair[2]):
             copies.setdefault(video, original)
         not_copied = [video for video in split.test if video not in copies]
         shared = scenes.shared(not_copied, split.train) if scenes else {}

@@ -4,14 +4,14 @@ import os
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from itertools import compress
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 
-from cocon.datasets.copies import FRAMES, find_copies, is_blank, signature
+from cocon.datasets.copies import find_copies, is_blank, sketch, stored_signature
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.datasets.splits import sorted_by_hash
 from cocon.datasets.unlabelled import FEWEST_TESTED
@@ -243,11 +243,7 @@ def _test_candidates(videos: Sequence[Video], pool: Pool, split: str, waiting: s
 
 def _useless(pool: Pool, pictures: ShardSet | None) -> Callable[[int, np.ndarray], bool]:
     """Return a function that says whether a row of the pool copies one of some others, or is blank."""
-
-    @cache
-    def signature_of(video: str) -> np.ndarray:
-        assert pictures is not None
-        return signature(pictures.read(video, range(min(FRAMES, len(pictures.times(video)) - 1))))
+    signature_of = cache(stored_signature)
 
     def is_useless(row: int, others_K: np.ndarray) -> bool:
         cosines_K = (pool.vectors_ND @ pool.vectors_ND[row])[others_K]
@@ -258,9 +254,10 @@ def _useless(pool: Pool, pictures: ShardSet | None) -> Callable[[int, np.ndarray
         nearest = others_K[np.argsort(-cosines_K)[:_NEAREST]].tolist()
         video = pool.videos[row].id
         others = [pool.videos[other].id for other in nearest]
-        return is_blank(signature_of(video)) or any(
-            find_copies({video: signature_of(video)}, {other: signature_of(other) for other in others})
-        )
+        if is_blank(signature_of(pictures, video)):
+            return True
+        sketches = {name: sketch(signature_of(pictures, name)) for name in (video, *others)}
+        return any(find_copies([video], others, sketches, partial(signature_of, pictures)))
 
     return is_useless
 

@@ -2,7 +2,7 @@ import cv2
 import numpy as np
 import pytest
 
-from cocon.datasets.copies import FRAMES, find_copies, signature
+from cocon.datasets.copies import FRAMES, find_copies, signature, sketch
 from cocon.datasets.digests import Digests, digest, digest_frames
 
 
@@ -24,6 +24,13 @@ def recoded(frame: np.ndarray) -> np.ndarray:
     return cv2.imdecode(cv2.imencode(".jpg", frame, [cv2.IMWRITE_JPEG_QUALITY, 60])[1], cv2.IMREAD_COLOR)
 
 
+def copies_among(queries: dict[str, np.ndarray], gallery: dict[str, np.ndarray]) -> list[tuple[str, str]]:
+    signatures = queries | gallery
+    sketches = {name: sketch(signature_THW) for name, signature_THW in signatures.items()}
+    found = find_copies(list(queries), list(gallery), sketches, signatures.__getitem__)
+    return [(query, original) for query, original, _ in found]
+
+
 CHANGES = {
     "equal": lambda frames: frames,
     "recoded": lambda frames: map(recoded, frames),
@@ -38,7 +45,7 @@ CHANGES = {
 def test_a_copy_is_found_among_clips_of_the_same_fixed_camera(change: str) -> None:
     gallery = {str(path): signature(scene(0, path)) for path in range(1, 8)}
     copy = {"copy": signature(CHANGES[change](scene(0, 3)))}
-    assert [pair[:2] for pair in find_copies(copy, gallery)] == [("copy", "3")]
+    assert copies_among(copy, gallery) == [("copy", "3")]
 
 
 def digests_of(*videos: list[np.ndarray]) -> Digests:
@@ -63,13 +70,13 @@ def test_stored_digests_stay_comparable() -> None:
 
 def test_neither_the_same_place_nor_the_same_movement_is_a_copy() -> None:
     videos = {f"{ground} {path}": signature(scene(ground, path)) for ground in (0, 1) for path in (1, 2, 3)}
-    assert list(find_copies(videos, videos)) == []
+    assert copies_among(videos, videos) == []
 
 
 def test_still_pictures_and_single_frames_are_compared_by_their_look() -> None:
     first, second = scene(0, 1, 1), scene(1, 1, 1)
     gallery = {"same": signature(first * 9), "other": signature(second * 9)}
-    assert [pair[1] for pair in find_copies({"one": signature(first)}, gallery)] == ["same"]
+    assert copies_among({"one": signature(first)}, gallery) == [("one", "same")]
     assert len(signature(first * 1000)) == FRAMES
 
 

@@ -16,7 +16,7 @@ import xxhash
 from pydantic import BaseModel
 
 from cocon.datasets.chunks import extent_of
-from cocon.datasets.copies import FRAMES, signature
+from cocon.datasets.copies import stored_signature
 from cocon.datasets.digests import Digests, digest, digest_frames
 from cocon.datasets.manifest import Video
 from cocon.files.sampled_hash import sampled_hash
@@ -130,8 +130,7 @@ class Learned(BaseModel):
         copies = set()
         for shards in batches:
             for name, info in shards.videos.items():
-                frames = range(min(FRAMES, info.frames))
-                if info.usable and digests.has_original_of(signature(shards.read(name, frames))):
+                if info.usable and digests.has_original_of(stored_signature(shards, name)):
                     copies.add(name)
         return copies
 
