@@ -26,7 +26,7 @@ from hypothesis.stateful import (
 )
 
 from cocon.config.load import load_config
-from cocon.datasets.manifest import TRAIN
+from cocon.datasets.manifest import TRAIN, read_manifest
 from cocon.datasets.registry import list_videos
 from cocon.shards import Shard
 from tests.slurm.cluster import wait_until
@@ -287,6 +287,22 @@ def test_copies_that_stop(tmp_path: Path) -> None:
         travels.copy_a_later_state_back_and_stop(dice, is_sorted=dice == 0)
         travels.nothing_is_to_be_done()
     travels.teardown()
+
+
+def test_a_label_is_corrected_where_the_videos_are_not(tmp_path: Path) -> None:
+    project = Travelling(tmp_path, "mine")
+    project.start()
+    project.run(project.target)
+    shutil.rmtree(tmp_path / "videos")
+    table = tmp_path / "table.csv"
+    table.write_text(table.read_text().replace("19.mp4,right", "19.mp4,left"))
+
+    planned = jobs_in(project.run(project.target))
+    assert "index" in planned
+    assert not planned.keys() & {"extract", "pretrain_stage1", "pretrain_stage2"}
+    labels = {video.id: video.label for video in read_manifest(tmp_path / "results/mine/manifest.csv")}
+    assert labels["19"] == "left"
+    assert project.plan(project.target) == {}
 
 
 def test_a_journey_without_jobs(tmp_path: Path) -> None:
