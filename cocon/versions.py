@@ -8,7 +8,7 @@ entry in :mod:`cocon.corrections.table`.
 from cocon.registry.backends import BACKENDS
 from cocon.registry.views import view_named
 
-__version__ = "0.21.0"
+__version__ = "0.22.0"
 
 STAGES: dict[str, int] = {
     "get": 1,

@@ -55,6 +55,11 @@
     has one ledger of its files.
 0.20.0
     The two projects of 0.18.0, with their stored defaults, kept runs and models of format 12.
+0.21.0
+    The same clips with ``labels.csv``, and two more projects with their settings. ``takes/`` has names such
+    as ``walk_subject03_take1.mp4``, and both of its tested persons are also trained on; its report is left
+    out to save space. ``flat/`` ran without labels, and then with ``--table saved.csv``, which its labelling
+    page had saved in Chromium.
 
 The landmarks of a classifier of recordings would be most of an archive. So their number was lowered in the
 code of 0.7.0, 0.8.0 and 0.12.0 before it made these projects, as were the steps of the temporal network's
@@ -75,7 +80,7 @@ import pytest
 RELEASES = (
     *("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"),
     *("0.10.0", "0.12.0", "0.13.0", "0.14.0", "0.15.0", "0.16.0", "0.17.0", "0.18.0", "0.19.0"),
-    "0.20.0",
+    *("0.20.0", "0.21.0"),
 )
 #: the arguments that name the paired clips of 0.12.0
 PAIRED = "paired/ --view side=side/ --view imu=imu/"

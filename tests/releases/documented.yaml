@@ -1,4 +1,4 @@
-# Every key of the reference of 0.20.0. Written by freeze.py, and never edited.
+# Every key of the reference of 0.21.0. Written by freeze.py, and never edited.
 include: []
 plugins: []
 results: results
@@ -118,8 +118,8 @@ recipes:
       pose: {backend: movenet, short_side: 75, sigma: 1.5, smoothing: none, movenet: {frame_long_side: 256,
         score: 0.08, persons: 6, follow: false}, torchvision: {score: 0.8, persons: 10, frame_short_side: 480},
         detectron2: {score: 0.8, persons: 10, frame_short_side: 480}, mmpose: {model: rtmpose-m-aic-coco,
-        detector: rtmdet-m, detection_score: 0.3, persons: 10, score: 0.3}, one_euro: {min_cutoff: 2.0,
-        beta: 20.0, speed_cutoff: 1.0}}
+        detector: rtmdet-m, padding: square, detection_score: 0.3, persons: 10, score: 0.3}, one_euro: {
+        min_cutoff: 2.0, beta: 20.0, speed_cutoff: 1.0}}
       published: {frames: 2, precision: auto, halve_short: false, video: {frames: 0, size: 0, layer: 0}}
     clip: {blocks: 8, frames_per_block: 5, stride: 3, predicted_blocks: 3, crop: {rgb: 128, flow: 128,
       mask: 64, pose: 64}, framing: centre, pooling: plain}

@@ -31,7 +31,7 @@ def write_negatives(source: str) -> None:
         write_losslessly(negative, np.array(frames), capture.get(cv2.CAP_PROP_FPS))
 
 
-@pytest.mark.parametrize("release", ["0.5.0", "0.13.0", "0.15.0", "0.17.0", "0.19.0", "0.20.0"])
+@pytest.mark.parametrize("release", ["0.5.0", "0.13.0", "0.15.0", "0.17.0", "0.19.0", "0.21.0"])
 @pytest.mark.thorough
 def test_a_model_of_clips_learns_the_labels_of_another_camera(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -104,6 +104,7 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
             ("0.19.0", "predict unmarked/ --model results/unmarked/model --timeline", "motifs.csv"),
             ("0.20.0", "predict clips/ --model results/clips/model", "labels.csv"),
             ("0.20.0", "predict several/ --model results/several/model", "several_predicted.csv"),
+            ("0.21.0", "predict clips/ --model results/clips/model", "labels.csv"),
         ]
     ),
 )

@@ -16,6 +16,7 @@ import yaml
 
 from cocon.config.defaults import history_of
 from cocon.corrections.table import all_corrections
+from cocon.datasets.manifest import read_manifest
 from cocon.shards import Shard
 from cocon.video import duration
 from tests import warm
@@ -97,8 +98,10 @@ def project(tmp_path: Path) -> Callable[[str], Project]:
 
 
 def has_all_corrections(results: Path) -> bool:
+    """A project also keeps the name of a correction that a wider one has since replaced."""
     history = history_of(results)
-    return bool(history and history.corrections == sorted(entry.name for entry in all_corrections()))
+    assert history
+    return {entry.name for entry in all_corrections()} <= set(history.corrections or ())
 
 
 def make_all_files_new(folder: Path) -> None:
@@ -122,6 +125,7 @@ BY_CLASS = "summary"
 HELD_OUT = "index_events index_for_pretraining pretrain_stage2 events"
 CLIPS = "clips/ --published-models none"
 PATTERNS = f"{CLIPS} --subjects other"
+TAKES = "takes/ --published-models none --subjects other"
 RECORDINGS = "rec/ --table events.csv --recipe recordings"
 TRACKS = "tracks/ --table events.csv --rate 10"
 MOTIFS = "unmarked/ --rate 10 --motifs 4"
@@ -172,6 +176,9 @@ PROJECTS = [
     ("0.19.0", "tagged/ --table tags.csv", ""),
     ("0.20.0", PATTERNS, ""),
     ("0.20.0", "several/ --table several_labels.csv --configfile several_short.yaml", ""),
+    ("0.21.0", TAKES, f"index index_for_pretraining pretrain_stage2 {CLASSIFIER}"),  # it divided persons
+    ("0.21.0", "flat/ --table saved.csv --published-models none --subjects other", ""),
+    ("0.21.0", PATTERNS, ""),
 ]
 
 
@@ -290,6 +297,31 @@ def test_a_corrected_result_stays_until_its_successor_is_complete(project: Calla
     assert model.read_bytes() == former
 
 
+def persons_in(manifest: Path, role: str) -> set[str]:
+    """The persons who have a role, given names such as ``walk_subject03_take1``."""
+    return {video.id.split("_")[1] for video in read_manifest(manifest) if video.splits["1"] == role}
+
+
+@pytest.mark.thorough
+def test_a_split_that_divided_persons_is_corrected_once(project: Callable[[str], Project]) -> None:
+    finished = project("0.21.0")
+    results = finished.folder / "results/takes"
+    manifest = results / "manifest.csv"
+    assert persons_in(manifest, "test") & persons_in(manifest, "train") == {"subject02", "subject03"}
+    shards = {shard: shard.stat().st_mtime_ns for shard in results.glob("shards/*/*.h5")}
+    assert len(shards) == 2
+
+    said = finished.run(*TAKES.split())
+    assert "clips that belong together were in different groups" in said
+    assert "Pretraining" in said
+    assert {shard: shard.stat().st_mtime_ns for shard in shards} == shards
+    (tested,) = persons_in(manifest, "test")
+    others = {"subject01", "subject02", "subject03", "subject04"} - {tested}
+    assert persons_in(manifest, "train") == others
+    assert persons_in(results / "pretraining.csv", "train") == others
+    assert finished.plan(*TAKES.split()) == {}
+
+
 @pytest.mark.thorough
 def test_the_first_run_stops_if_it_lacks_the_file_that_no_run_has_noted(
     project: Callable[[str], Project],
@@ -353,7 +385,8 @@ def test_a_new_video_is_extracted_like_its_neighbours(
     copy = grown.folder / grown.videos / f"{added}.mp4"
     copy.write_bytes(nearly(copy))
     results = grown.folder / "results" / grown.name
-    fewer_views = {later: ["rgb", "flow"] for later in ("0.15.0", "0.16.0", "0.17.0", "0.18.0", "0.20.0")}
+    of_patterns = ("0.15.0", "0.16.0", "0.17.0", "0.18.0", "0.20.0", "0.21.0")
+    fewer_views = {later: ["rgb", "flow"] for later in of_patterns}
     fewer_views["0.1.0"] = ["rgb", "pose"]
     views = fewer_views.get(release, ["rgb", "flow", "mask", "pose"])
     shards = {view: sorted((results / "shards" / view).glob("*.h5")) for view in views}
