@@ -78,6 +78,7 @@ class Video:
         copy_of: in a manifest, the id of the first video whose file has the same content; empty for that one.
         found_in: for a video to predict, the folder that was given for it; empty for a file or a table.
         grouped_by: the readings of its path by which CoCon has guessed its group; empty if it has not.
+        is_dealt: whether it was left to CoCon to choose the test.
 
     Equality compares only the id, path, label, group, splits and span.
     """
@@ -100,6 +101,7 @@ class Video:
     copy_of: str = ""
     found_in: str = ""
     grouped_by: tuple[str, ...] = ()
+    is_dealt: bool = False
 
     @property
     def path(self) -> Path:

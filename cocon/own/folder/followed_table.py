@@ -8,9 +8,9 @@ from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.known.recognition import SeenFile, look_at
-from cocon.datasets.manifest import TEST
+from cocon.datasets.manifest import TEST, Video
 from cocon.files import spreadsheet_cell
-from cocon.own.folder.folder_table import FolderTable, clips_below
+from cocon.own.folder.folder_table import clips_below
 from cocon.own.folder.following import role_in
 from cocon.own.folder.known_clips import (
     KnownClip,
@@ -27,21 +27,21 @@ from cocon.text.rewriting import SavedTable
 
 
 def start_following(
-    settings: FolderDataset, seen: Mapping[str, SeenFile] | None = None, *, new: FolderTable | None = None
+    settings: FolderDataset, seen: Mapping[str, SeenFile] | None = None, *, new: Sequence[Video] = ()
 ) -> None:
     """Note the clips of a table that CoCon has written, so that later runs can follow its folders.
 
     Args:
         settings: a data set with a table.
         seen: the files as an earlier run has seen them, by path. They may have moved since.
-        new: the table, if it has just been written.
+        new: the videos of the table, if it has just been written.
     """
     assert settings.table is not None
     cells_by_path = _cells_by_path(settings)
     videos = [PurePosixPath(path) for path in cells_by_path]
     levels = FolderLevels.of(videos)
     seen = seen or {}
-    grouped_by = {row.video: row.grouped_by for row in new.rows} if new else {}
+    grouped_by = {video.path: video.grouped_by for video in new}
     clips = []
     with with_own_files(settings):
         for video, place in zip(videos, places_of(levels, videos), strict=True):
@@ -49,7 +49,7 @@ def start_following(
             file = seen.get(str(video)) or look_at(settings.videos, [video])[0]
             split = role_in(cells) if place.role is None else place.role
             clip = KnownClip(file, place, split, cells.get("group", ""), role_in(cells) == TEST)
-            clips.append(replace(clip, grouped_by=grouped_by.get(str(video))))
+            clips.append(replace(clip, grouped_by=grouped_by.get(settings.videos / video)))
     write_known_clips(settings.table, KnownClips(levels, tuple(clips), has_scenes=True))
 
 

@@ -43,7 +43,9 @@ from cocon.own.tables.ranges import with_ranges
 from cocon.own.tables.split_column import name_flagged_split, role_in_cell
 from cocon.own.tables.time_columns import RangeColumns, range_columns
 from cocon.signals.recordings import recording_id, signal_at, signals_below
+from cocon.text.messages import report
 from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
+from cocon.text.terminal import printable
 
 log = logging.getLogger(__name__)
 
@@ -82,7 +84,9 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     else:
         check_one_label(videos, literal=settings.literal_labels)
     if split_columns["1"] in columns and is_followed(settings) and not settings.folds:
-        return [replace(video, grouped_by=grouped_by.get(video.origin, ())) for video in videos]
+        return [
+            replace(video, grouped_by=grouped_by.get(video.origin, ()), is_dealt=True) for video in videos
+        ]
     with_group = {where for where, row in rows if "group" in columns and row.get("group")}
     return completed(settings, videos, columns, with_group, with_role)
 
@@ -97,9 +101,8 @@ def _from_folders(settings: FolderDataset) -> list[Video]:
             f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",
             "leave out the folds, or write a table",
         )
-    classes = len({clip.video.label for clip in clips} - {""})
-    reading = f"{settings.videos}: {len(clips):,} videos; {classes:,} folders are classes"
-    log.info("; ".join(filter(None, [reading, left_out_in_words(left_out)])))
+    if left_out:
+        report(log, printable(left_out_in_words(left_out)))
     rows = [(str(clip.video.path), {"label": clip.video.label}) for clip in clips]
     rows = TrainingReader.of_dataset(settings).of_rows(settings.videos, ["video", "label"], rows, None)
     for clip, (where, row) in zip(clips, rows, strict=True):

@@ -15,7 +15,6 @@ from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
-from cocon.own.folder.folder_table import common_folder
 from cocon.own.folder.followed_table import start_following
 from cocon.own.folder.known_clips import forget_known_clips, known_clips_file
 from cocon.own.folder.signal_folders import OF_SIGNALS, holds_signals
@@ -23,10 +22,12 @@ from cocon.own.partners.given_views import GivenViews
 from cocon.own.setup.chooser import Chooser, Given
 from cocon.own.setup.new_settings import NewSettings
 from cocon.own.setup.new_table import (
-    generate_table,
+    common_folder,
     goes_on_following,
     has_class_folders,
-    table_of_given,
+    table_in_words,
+    write_table_of_folder,
+    write_table_of_given,
 )
 from cocon.own.setup.subjects import Subjects
 from cocon.own.split.account import groups_in_words, readings_to_keep
@@ -150,13 +151,12 @@ def start_project(
     if writes_table:
         forget_known_clips(generated_path)
         if isinstance(videos, Path):
-            generated_table = generate_table(new.section, with_classes=not motifs)
+            written = write_table_of_folder(new.section, with_classes=not motifs)
         else:
-            generated_table = table_of_given(new.section, videos)
-        generated_table.write(generated_path)
-        tell(generated_table.describe(generated_path))
+            written = write_table_of_given(new.section, videos)
+        tell(table_in_words(new.section, written))
         if may_follow:
-            start_following(new.section, new=generated_table)
+            start_following(new.section, new=written)
     if may_follow and new.section.table and known_clips_file(generated_path).exists():
         reason = "Each run updates the table from the folders, and keeps what you have edited in it."
         new.choose_for_dataset(reason, follow_folders=True)

@@ -7,6 +7,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.known.files import whole_id
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import DatasetError
+from cocon.own.folder.unlisted import NEARLY_ALL
 from cocon.own.split.grouping import CONTENT, joining_files
 from cocon.own.split.names import SUBFOLDER, Names, Rank, reading_in_words
 from cocon.registry.forms import CLIPS
@@ -25,7 +26,7 @@ def groups_in_words(videos: Sequence[Video]) -> str:
     readings = _readings(guessed)
     joined = [video for video in guessed if sizes[video.group] > 1]
     example = max(joined, key=lambda video: (len(video.grouped_by), video.id != video.group))
-    what = " or ".join(map(reading_in_words, readings)) or "a scene, or are copies"
+    what = ", or ".join([*map(reading_in_words, readings), "what they show"])
     return (
         f"The files of a group share {what}: {whole_id(example)} is in '{example.group}', one of "
         f"{counted(len(sizes), 'group')}. {advice}"
@@ -46,17 +47,10 @@ def readings_to_keep(videos: Sequence[Video]) -> list[str]:
 
 def refuse_without_test(settings: FolderDataset, videos: Sequence[Video]) -> None:
     """Raise DatasetError if CoCon's groups leave no test, although two classes have several clips."""
-    used = [video for video in videos if TRAIN in video.splits.values()]
-    sizes = Counter(video.label for video in used)
-    is_tested = any(TEST in video.splits.values() for video in videos)
-    is_ours = any(video.grouped_by for video in videos) or not settings.table
-    if (
-        settings.form != CLIPS
-        or is_tested
-        or not is_ours
-        or sizes[""]
-        or sum(size > 1 for size in sizes.values()) < 2
-    ):
+    used = [video for video in videos if video.is_dealt and video.splits["1"] in (TRAIN, TEST)]
+    sizes = Counter(video.label for video in used if video.label)
+    is_labelled = sizes.total() >= NEARLY_ALL * len(used) and sum(size > 1 for size in sizes.values()) > 1
+    if settings.form != CLIPS or not is_labelled or any(video.splits["1"] == TEST for video in used):
         return
     groups = {
         label: sorted({video.group for video in used if video.label == label}) for label in sorted(sizes)
@@ -67,7 +61,7 @@ def refuse_without_test(settings: FolderDataset, videos: Sequence[Video]) -> Non
     raise DatasetError(
         "\n    ".join(["no clip can be tested, since no group can be spared:", *reading[:8]]),
         "correct the folders, remove the copies, or name the groups in a column 'group'; to train without a "
-        "test, give --table a table with the split 'train' and a group for every clip",
+        "test, give --table a table whose column 'split' says 'train'",
     )
 
 

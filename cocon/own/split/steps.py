@@ -52,7 +52,9 @@ def _split(settings: FolderDataset | None, clips: Sequence[Clip], several: bool)
     if has_ranges and not has_groups and len(tested) < 2:  # each range is then a group of its own
         clips = [clip._replace(former=None) for clip in clips]
         roles = Sides(clips, videos, list(map(str, range(len(clips)))), labels, contents).deal()
-    return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]
+    return [
+        replace(video, splits={"1": role}, is_dealt=True) for video, role in zip(videos, roles, strict=True)
+    ]
 
 
 def group_clips(settings: FolderDataset, clips: Sequence[Clip], *, several: bool = False) -> list[Video]:

@@ -1,14 +1,36 @@
 from itertools import product
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
-from cocon.own.folder.folder_table import FolderTable, table_from_folder
+from cocon.own.folder import listing
 from cocon.own.split.dealing import groups_to_test
 from cocon.signals.recordings import as_recordings, files_in
 from tests.datasets.cases import put, section
+
+
+class Row(NamedTuple):
+    video: str
+    label: str
+    split: str
+    group: str
+
+
+class FolderTable(NamedTuple):
+    rows: list[Row]
+    labels: tuple[str, ...]
+    is_split: bool
+
+
+def table_from_folder(folder: Path) -> FolderTable:
+    videos = listing.list_videos(section("folder", videos=folder))
+    rows = [
+        Row(one.path.relative_to(folder).as_posix(), one.label, one.splits["1"], one.group) for one in videos
+    ]
+    return FolderTable(rows, tuple(sorted({row.label for row in rows} - {""})), not videos[0].is_dealt)
 
 
 def table_of(folder: Path, *names: str) -> FolderTable:

@@ -12,9 +12,8 @@ from cocon.config.schema import FolderDataset
 from cocon.config.schema.observed import ObservedView
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
-from cocon.own.folder.folder_table import table_from_folder
 from cocon.own.folder.followed_table import TableUpdate, restore_rows, start_following
-from cocon.own.partners.observed import with_own_files
+from cocon.own.setup.new_table import write_table_of_folder
 from tests.datasets.cases import film, put
 
 VIDEOS = Path("videos")
@@ -48,7 +47,7 @@ def move(source: str, target: str) -> None:
 
 def first_run(names: Iterable[str] = TWO_CLASSES) -> dict[str, tuple[str, str, str]]:
     add(*names)
-    table_from_folder(VIDEOS).write(TABLE)
+    write_table_of_folder(SECTION)
     start_following(SECTION)
     return run()
 
@@ -83,8 +82,7 @@ def test_new_tracks_join_the_recording_that_their_names_give() -> None:
             put(VIDEOS / f"{label}/rec{recording}_{clip}.csv", f"a,{label}\n{recording},{clip}\n")
 
     track(1, 2, 3, clips=[0, 1])
-    with with_own_files(settings):
-        table_from_folder(VIDEOS).write(TABLE)
+    write_table_of_folder(settings)
     start_following(settings)
     track(1, 2, 3, 4, clips=[2, 3, 4])
     TableUpdate(settings).write()

@@ -28,8 +28,8 @@ from hypothesis.stateful import (
 from cocon.config.schema import FolderDataset
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
-from cocon.own.folder.folder_table import table_from_folder
 from cocon.own.folder.followed_table import TableUpdate, start_following
+from cocon.own.setup.new_table import write_table_of_folder
 
 T = TypeVar("T")
 ANY = st.integers(0, 10**6)
@@ -84,7 +84,7 @@ class Week(RuleBasedStateMachine):
         self.fixed = set(self.clips)
         for folder, number in itertools.product(("run", "walk", "jump"), range(4)):
             self.put(folder, number)
-        table_from_folder(self.videos).write(self.table)
+        write_table_of_folder(self.section)
         start_following(self.section)
         self.check()
 

@@ -11,9 +11,9 @@ from cocon.config.load import load_settings
 from cocon.config.schema import FolderDataset
 from cocon.datasets.listing import Listing
 from cocon.datasets.registry import listing_of
-from cocon.own.folder.folder_table import table_from_folder
 from cocon.own.folder.followed_table import TableUpdate, start_following
 from cocon.own.known.file_table import note_file_rows
+from cocon.own.setup.new_table import write_table_of_folder
 from cocon.workflow.project import Project
 from tests.inference.project import write_video
 
@@ -65,7 +65,7 @@ class SmallProject:
                 self.add(f"{label}/{number}", split)
         self.configure()
         if kind == FOLDERS:
-            table_from_folder(root / "videos").write(self.table)
+            write_table_of_folder(self.section.model_copy(update={"observed": {}}))
             start_following(self.section)
         self.write_table()
         self.run()

@@ -11,7 +11,7 @@ import cocon.api
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
-from cocon.own.folder.folder_table import table_from_videos
+from cocon.own.setup.new_table import write_table_of_given
 from cocon.own.tables.table_survey import sign_of_several_labels
 from cocon.own.tables.unobeyed import refuse_unobeyed
 from cocon.timelines.recordings.rows import has_times
@@ -38,7 +38,7 @@ def fitted_on(*arguments: Any, **keywords: Any) -> list[Video]:
     with mock.patch("cocon.api.trained", stop), pytest.raises(NotTrainedError) as raised:
         cocon.api.VideoClassifier().fit(*arguments, **keywords)
     videos, columns = raised.value.args
-    table = table_from_videos(videos, multi_label=bool(columns))
-    table.write(Path("fit.csv"))
     keys = {"kind": "folder", "recipe": "small", "shards": 1, "columns": columns or {}}
-    return list_videos(FolderDataset(videos=Path(), table=Path("fit.csv"), **keys))
+    settings = FolderDataset(videos=Path(), table=Path("fit.csv"), **keys)
+    write_table_of_given(settings, videos)
+    return list_videos(settings)

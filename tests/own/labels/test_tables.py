@@ -1,7 +1,6 @@
 """Tables that give a clip several labels, and others that could be misread."""
 
 import random
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -16,9 +15,9 @@ from cocon.datasets.label_sets import NONE, labels_in
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.datasets.registry import list_videos
 from cocon.errors import ConfigError, DatasetError
-from cocon.own.folder.folder_table import FolderTable, table_from_videos
 from cocon.own.labels.doubts import doubtful_labels, notes_on_reading
 from cocon.own.labels.values import label_sets_per_video
+from cocon.own.setup.new_table import write_table_of_given
 from cocon.own.split.dealing import groups_to_test
 from cocon.own.tables.table_survey import sign_of_several_labels
 from cocon.own.tables.unobeyed import refuse_unobeyed
@@ -139,8 +138,8 @@ def test_a_quarter_of_the_groups_is_tested_however_rare_the_labels_are(tmp_path:
     videos = list_videos(settings)
     assert len({video.group for video in videos if video.splits["1"] == "test"}) == round(groups / 4)
 
-    of_fit = table_from_videos([video for video in videos if video.label], multi_label=True)
-    assert len({row.group for row in of_fit.rows if row.split == "test"}) == round(groups / 4)
+    of_fit = write_table_of_given(dataset(tmp_path, "", columns={"separator": ";"}), videos)
+    assert len({video.group for video in of_fit if video.splits["1"] == "test"}) == round(groups / 4)
 
 
 def test_known_groups_keep_their_side() -> None:
@@ -151,17 +150,17 @@ def test_known_groups_keep_their_side() -> None:
 
 @pytest.mark.parametrize("span", [None, Span(0.1, 2.0)])
 def test_a_fit_of_the_same_clips_keeps_its_split(tmp_path: Path, span: Span | None) -> None:
-    def table_of(cell: str) -> FolderTable:
-        videos = [Video(name, tmp_path / f"{name}.mp4", cell, f"p{name}", {}, span=span) for name in "abcd"]
-        return table_from_videos(videos, multi_label=True)
+    settings = dataset(tmp_path, "", columns={"separator": ";"})
 
-    written = tmp_path / "fit.csv"
-    dealt = table_of("=x;y")
-    assert dealt.with_split_in(written) == dealt
-    stored = replace(dealt, rows=(replace(dealt.rows[0], split="test"), *dealt.rows[1:]))
-    stored.write(written)
-    assert dealt.with_split_in(written) == stored != dealt
-    assert table_of("x;z").with_split_in(written) == table_of("x;z")
+    def tested(cell: str) -> list[str]:
+        videos = [Video(name, tmp_path / f"{name}.mp4", cell, f"p{name}", {}, span=span) for name in "abcd"]
+        return [video.id for video in write_table_of_given(settings, videos) if video.splits["1"] == "test"]
+
+    assert tested("=x;y") == ["d"]
+    assert settings.table
+    settings.table.write_text(settings.table.read_text().replace("train,pa", "test,pa"))
+    assert tested("=x;y") == ["a", "d"]
+    assert tested("x;z") == ["d"]
 
 
 def test_ranges_keep_the_side_of_their_recording(tmp_path: Path) -> None:

@@ -15,9 +15,9 @@ from cocon.datasets.findings import check_videos
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
-from cocon.own.folder.folder_table import table_from_folder
 from cocon.own.known.set_aside import read_set_aside
 from cocon.own.labels.for_training import TrainingReader
+from cocon.own.setup.new_table import table_in_words
 from cocon.own.split.contents import Contents
 from cocon.own.split.links import connected
 from cocon.own.tables.video_table import read_videos
@@ -160,9 +160,9 @@ def test_a_class_whose_clips_are_copies_of_one_file_goes_untested_and_is_named()
         write(Path(f"videos/sit/{number}.mp4"), "the same")
         for label in ("run", "walk"):
             write(Path(f"videos/{label}/{number}.mp4"), f"{label} {number}")
-    table = table_from_folder(Path("videos"))
-    assert {row.split for row in table.rows if row.label == "sit"} == {"train"}
-    assert "since no video can be held out: sit" in table.describe(Path("videos.csv"))
+    videos = list_videos(dataset())
+    assert {video.splits["1"] for video in videos if video.label == "sit"} == {"train"}
+    assert "since no video can be held out: sit" in table_in_words(dataset(), videos)
 
 
 def test_folds_leave_the_class_of_a_single_group_untested(caplog: pytest.LogCaptureFixture) -> None:

@@ -14,7 +14,7 @@ import pytest
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.datasets.registry import list_videos
 from cocon.own.folder.followed_table import TableUpdate, start_following
-from cocon.own.setup.new_table import generate_table, table_of_given
+from cocon.own.setup.new_table import write_table_of_folder, write_table_of_given
 from cocon.own.split import memory
 from cocon.own.split.account import groups_in_words, readings_to_keep, refuse_without_test
 from tests.datasets.cases import film, put, refusal
@@ -80,9 +80,7 @@ def by_folder(**keys: Any) -> Rows:
     if Path("videos.csv").exists():
         TableUpdate(settings).write()
     else:
-        table = generate_table(settings, with_classes=True)
-        table.write(Path("videos.csv"))
-        start_following(settings, new=table)
+        start_following(settings, new=write_table_of_folder(settings))
     return rows_of(run(settings).videos)
 
 
@@ -93,7 +91,7 @@ def by_fit() -> Rows:
         ]
     Random(0).shuffle(given)
     settings = dataset(table="fit.csv")
-    table_of_given(settings, given).write(Path("fit.csv"))
+    write_table_of_given(settings, given)
     return rows_of(list_videos(settings))
 
 
@@ -244,8 +242,8 @@ def test_the_run_says_what_the_group_is_and_keeps_it() -> None:
     videos = list_videos(dataset())
     assert readings_to_keep(videos) == ["subject#"]
     assert groups_in_words(videos).startswith(
-        "The files of a group share the number after 'subject' (subject#): sit/sit_subject01_take1 is in "
-        "'subject01', one of 4 groups."
+        "The files of a group share the number after 'subject' (subject#), or what they show: "
+        "sit/sit_subject01_take1 is in 'subject01', one of 4 groups."
     )
 
 
@@ -324,6 +322,10 @@ def test_groups_that_leave_nothing_to_test_stop_the_run() -> None:
     )
     with refusal("sit: 3 clips in 'ann'\n    walk: 3 clips in 'bo'", hint="a column 'group'"):
         refuse_without_test(dataset(), list_videos(dataset()))
+    lines = [f"{video.id}.mp4,{video.label},{video.group}" for video in list_videos(dataset())]
+    put(Path("labels.csv"), "\n".join(["video,label,subject", *lines]))
+    with refusal("no clip can be tested"):
+        refuse_without_test(dataset(**OF_TABLE), list_videos(dataset(**OF_TABLE)))
     lines = [f"{video.id}.mp4,{video.label},train,{video.group}" for video in list_videos(dataset())]
     put(Path("labels.csv"), "\n".join(["video,label,split,group", *lines]))
     refuse_without_test(dataset(**OF_TABLE), list_videos(dataset(**OF_TABLE)))

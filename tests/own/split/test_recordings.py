@@ -16,7 +16,6 @@ from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.datasets.ranges import overlapping
 from cocon.datasets.registry import list_videos
 from cocon.files import from_spreadsheet_cell, spreadsheet_cell
-from cocon.own.folder.folder_table import table_from_folder
 from cocon.own.tables.inputs import videos_from
 from cocon.text.times import parse_time
 from cocon.video import Span
@@ -94,12 +93,13 @@ def test_a_wrong_row_is_named(tmp_path: Path, row: str, sentence: str) -> None:
         check_videos("mine", own, list_videos(own), 0)
 
 
-def test_nothing_vanishes_from_a_folder(tmp_path: Path) -> None:
+def test_nothing_vanishes_from_a_folder(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO", "cocon")
     for name in ("a/1.mp4", "a/2.h264", "a/notes.txt", "b/c.1/1.jpg", "b/c.1/2.jpg", "b/3.mp4"):
         put(tmp_path / name, b"x")
     videos = list_videos(section("folder", videos=tmp_path))
     assert [each.id for each in videos] == ["a/1", "a/2", "b/3", "b/c.1"]
-    assert "1 file is left out" in table_from_folder(tmp_path).describe(Path("t.csv"))
+    assert "1 file is left out" in caplog.text
 
 
 def test_copies_stay_on_one_side(
@@ -110,9 +110,9 @@ def test_copies_stay_on_one_side(
     for seed in range(8):
         video(first := tmp_path / "ab"[seed % 2] / f"{seed}.mp4", seed, 10)
         shutil.copy(first, first.with_stem(str(10 + seed)))
-    rows = table_from_folder(tmp_path).rows
-    assert len({(Path(row.video).stem[-1], row.group, row.split) for row in rows}) == 8
-    assert {row.label for row in rows if row.split == "test"} == {"a", "b"}
+    videos = list_videos(section("folder", videos=tmp_path))
+    assert len({(each.id[-1], each.group, each.splits["1"]) for each in videos}) == 8
+    assert {each.label for each in videos if each.splits["1"] == "test"} == {"a", "b"}
     assert [line for line in caplog.messages if line.startswith("read ")] == ["read 8 of 8 videos"]
 
 

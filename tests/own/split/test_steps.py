@@ -15,7 +15,7 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
 from cocon.own.folder.followed_table import TableUpdate, start_following
 from cocon.own.folder.known_clips import read_known_clips, write_known_clips
-from cocon.own.setup.new_table import generate_table, table_of_given
+from cocon.own.setup.new_table import write_table_of_folder, write_table_of_given
 from cocon.own.split import memory
 from cocon.own.split.contents import Contents
 from cocon.own.split.links import connected
@@ -98,11 +98,11 @@ class Planted:
             given = [
                 Video(name, Path(f"videos/{name}.mp4"), label, "", {}) for name, label in self.labels.items()
             ]
-            table_of_given(settings, given).write(TABLE)
+            write_table_of_given(settings, given)
         elif settings.follow_folders and TABLE.exists():
             TableUpdate(settings).write()
         elif settings.follow_folders:
-            generate_table(settings, with_classes=True).write(TABLE)
+            write_table_of_folder(settings)
             start_following(settings)
         elif entrance == "recordings":
             lines = [
@@ -172,7 +172,7 @@ def in_class_folders(names: Iterable[str], rooms: Mapping[str, int] | None = Non
     for name in names:
         film(Path(f"videos/{name}.mp4"), name, room=(rooms or {}).get(name))
     settings = dataset(**ENTRANCES["class folders"])
-    generate_table(settings, with_classes=True).write(TABLE)
+    write_table_of_folder(settings)
     start_following(settings)
     return settings
 
