@@ -10,6 +10,7 @@ from cocon.errors import DatasetError
 from cocon.files.absent_videos import absent_below, is_absent
 from cocon.files.addresses import SCHEME, Address, without_secrets
 from cocon.files.file_managers import is_hidden
+from cocon.files.read_once import open_cache
 
 #: The usual suffixes of videos, in lower case.
 VIDEO_SUFFIXES = (
@@ -34,11 +35,7 @@ _WITHOUT_SCHEME = re.compile(r"[^/\\:]+:[^/\\]+@(?P<location>[\w.-]+(:\d+)?)/.*"
 
 
 def videos_below(
-    folder: Path,
-    above: frozenset[str] = frozenset(),
-    *,
-    all_formats: bool = True,
-    left_out: list[Path] | None = None,
+    folder: Path, *, all_formats: bool = True, left_out: list[Path] | None = None
 ) -> Iterator[Path]:
     """Yield the videos in a folder and its subfolders, sorted by name.
 
@@ -48,13 +45,26 @@ def videos_below(
 
     Args:
         folder: the folder to search.
-        above: the real paths of the parent folders, by which the recursion detects cycles of links.
         all_formats: whether to accept all that the decoder reads, or only :data:`VIDEO_SUFFIXES`.
         left_out: a list that receives the skipped paths, except hidden ones.
     """
     if is_absent(folder):
         yield from absent_below(folder)
         return
+    walks: dict[object, list[tuple[Path, bool]]] = open_cache()  # a run goes through a folder once
+    key = os.getcwd(), folder, all_formats
+    found = []
+    for path, is_video in walks.get(key) or _walk(folder, frozenset(), all_formats):
+        found.append((path, is_video))
+        if is_video:
+            yield path
+        elif left_out is not None:
+            left_out.append(path)
+    walks[key] = found
+
+
+def _walk(folder: Path, above: frozenset[str], all_formats: bool) -> Iterator[tuple[Path, bool]]:
+    """Yield each file with whether it is a video. The real paths of the folders ``above`` end cycles."""
     above |= {os.path.realpath(folder)}
     entries = [entry for entry in os.scandir(folder) if not is_hidden(entry.name)]
     entries.sort(key=lambda entry: entry.name)
@@ -72,12 +82,9 @@ def videos_below(
         elif all_formats and is_picture_folder(path):
             is_video = entry.name not in video_stems
         else:
-            yield from videos_below(path, above, all_formats=all_formats, left_out=left_out)
+            yield from _walk(path, above, all_formats)
             continue
-        if is_video:
-            yield path
-        elif left_out is not None:
-            left_out.append(path)
+        yield path, is_video
 
 
 def is_picture_folder(path: Path) -> bool:

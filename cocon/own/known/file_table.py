@@ -1,5 +1,6 @@
 """Tells clips what the :mod:`table of files <cocon.datasets.known.table>` says of them, and writes it."""
 
+import os
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
@@ -39,24 +40,23 @@ def with_last_run(settings: FolderDataset, clips: Sequence[Clip]) -> list[Clip]:
     ours = {name for file in (*known.last, *known.gone) for name in (file.id, file.first_id)}
     ours.update(clip.subfolder for clip in clips)  # any other name was the user's
 
-    marked = []
-    for clip, path in zip(clips, paths, strict=True):
-        former = None
-        if row := rows.get(path):
-            name = row.file.video
-            has_moved = name != path_from(settings.videos, path)
-            former_id = name.rpartition(".")[0] or name if has_moved else whole_id(clip.video)
+    def former_of(video: Video) -> Former | None:
+        name = path_from(settings.videos, video.path)
+        if row := rows.get(video.path):
+            former_id = whole_id(video) if row.file.video == name else os.path.splitext(row.file.video)[0]
             role = row.split if row.split in (TRAIN, TEST, UNUSED) else None
-            former = Former(
+            return Former(
                 former_id, row.group if row.grouped_by else "", role, bool(row.label), row.grouped_by
             )
-        elif file := in_ledger.get(path):
-            use = file.use
-            group = use.group if rows or use.group in ours else ""
+        file = in_ledger.get(video.path)
+        if use := known.missing.get(name) or (file and file.use):
+            former_id = file.id if file else whole_id(video)
+            group = use.group if rows or use.group in ours or use.group == former_id else ""
             role = use.role if len(use.roles) == 1 else None
-            former = Former(file.id, group, role, bool(use.labels), (CONTENT,) if rows else None)
-        marked.append(clip._replace(former=former))
-    return marked
+            return Former(former_id, group, role, bool(use.labels), (CONTENT,) if rows else None)
+        return None
+
+    return [clip._replace(former=former_of(clip.video)) for clip in clips]
 
 
 def note_file_rows(settings: FolderDataset, listing: Listing) -> None:

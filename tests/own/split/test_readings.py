@@ -1,6 +1,7 @@
 """Whatever way of naming a person or a take: every entrance keeps them whole, and every class has a test."""
 
 import csv
+import os
 import shutil
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
@@ -11,8 +12,9 @@ from typing import Any
 
 import pytest
 
-from cocon.datasets.manifest import Video, write_manifest
+from cocon.datasets.manifest import Facts, Video, write_manifest
 from cocon.datasets.registry import list_videos
+from cocon.files.read_once import read_once
 from cocon.own.folder.followed_table import TableUpdate, start_following
 from cocon.own.setup.new_table import write_table_of_folder, write_table_of_given
 from cocon.own.split import memory
@@ -295,8 +297,10 @@ def test_a_sound_split_from_before_the_table_stays() -> None:
         )
         for name, (label, p) in clips.items()
     ]
-    write_manifest(Path("results/manifest.csv"), former)
-    assert by_settings(**KNOWN) == by_settings(**KNOWN) == rows_of(former)
+    missing = next(video for video in former if video.splits["1"] == "test")
+    missing.path.unlink()
+    write_manifest(Path("results/manifest.csv"), former, {missing.id: Facts(status="missing")})
+    assert by_settings(**OF_TABLE) == by_settings(**OF_TABLE) == rows_of(former)
 
 
 def test_the_table_says_what_every_file_is_and_needs_no_cache(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -314,6 +318,17 @@ def test_the_table_says_what_every_file_is_and_needs_no_cache(monkeypatch: pytes
     memory._opened.cache_clear()
     monkeypatch.delattr("cocon.own.split.comparing.look_of")
     assert by_settings(**KNOWN) == rows
+
+
+def test_a_run_reads_each_folder_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    planted(NAMINGS[0], CLASSES[:2], 4, 2)
+    read: list[Path] = []
+    scandir = os.scandir
+    monkeypatch.setattr(os, "scandir", lambda folder: read.append(folder) or scandir(folder))
+    with read_once():
+        assert list_videos(dataset()) is list_videos(dataset(shards=2))
+        list_videos(dataset(**OF_TABLE))
+    assert read.count(Path("videos")) == 1
 
 
 def test_groups_that_leave_nothing_to_test_stop_the_run() -> None:
