@@ -138,7 +138,7 @@ def _differences(ablation: AblationResult, cells: Sequence[AblationCell]) -> Ite
             continue
         name = next(iter(ablation.variants), cells[0].variant) if reference == FIRST_VARIANT else reference
         title = f"{heading(measure)}: difference to {name} on the same {what_is_tested(measure)}"
-        entries = {cell: _difference(paired) for cell, paired in differences.items()}
+        entries = {cell: difference_entry(paired) for cell, paired in differences.items()}
         table = _by_view(f"{title}, points [95 % interval]", entries)
         count = span([paired.groups for paired in differences.values()])
         are_alone = all(paired.groups == paired.n for paired in differences.values())
@@ -148,7 +148,8 @@ def _differences(ablation: AblationResult, cells: Sequence[AblationCell]) -> Ite
         )
 
 
-def _difference(paired: PairedDifference) -> Entry:
+def difference_entry(paired: PairedDifference) -> Entry:
+    """Return a paired difference in points, with its interval and its star."""
     interval = f"{100 * paired.low:+.1f}", f"{100 * paired.high:+.1f}"
     return Entry(f"{100 * paired.difference:+.1f}", interval=interval, is_clear=paired.clear)
 
