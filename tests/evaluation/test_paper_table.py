@@ -226,6 +226,14 @@ def test_evaluations_are_paired_and_their_protocols_may_have_other_splits() -> N
         assert words in caption
 
 
+def test_the_caption_names_a_checkpoint_of_an_evaluation() -> None:
+    path = summary("hmdb51", {"cocon": 18, "theirs": 30}, {"linear": "1"})
+    write_json(Path(path), read_json(Path(path)) | {"checkpoints": ["theirs"]})
+    caption, _ = markdown(path)
+    assert caption.count("trained elsewhere") == 1
+    assert "theirs was trained elsewhere, maybe on the test videos." in caption
+
+
 @pytest.mark.parametrize(
     ("document", "words"), [({"rows": []}, "no accuracy"), ({"cells": []}, "summary.json")]
 )

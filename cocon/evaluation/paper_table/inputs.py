@@ -1,5 +1,6 @@
 """Reads the results of a target for the table. A summary counts as an ablation of one seed."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -25,7 +26,7 @@ def read_input(path: Path, *, needs_hits: bool) -> AblationResult:
     cells = accuracy_cells(summary.reported, seen=())
     ablation = AblationResult(cells, [], [], [], summary.seen, summary.warnings, left_out=summary.left_out)
     if setting := summary.setting:
-        origin = _origin(summary.results[0].task.dataset, setting)
+        origin = _origin(summary.results[0].task.dataset, setting, summary.checkpoints)
         ablation = replace(ablation, settings=origin, setting=setting.model_dump(mode="json"))
     if not needs_hits:
         return ablation
@@ -34,10 +35,11 @@ def read_input(path: Path, *, needs_hits: bool) -> AblationResult:
     return with_hits(ablation, [hits.get((c.measure, c.pretraining, c.view)) for c in cells], groups)
 
 
-def _origin(name: str, setting: Setting) -> dict[str, Any]:
+def _origin(name: str, setting: Setting, checkpoints: Sequence[str]) -> dict[str, Any]:
     """Return a data set's settings as an ablation has them. Its name stands in for an unknown recipe."""
     source = name if setting.pretrained_on == setting.kind else setting.pretrained_on
     datasets = {source: {"kind": setting.pretrained_on, "recipe": name} | setting.source}
-    tested = {"kind": setting.kind, "pretrain_on": source, "classes": range(setting.other_classes)}
+    classes = range(setting.other_classes)  # a title needs only their number
+    tested = {"kind": setting.kind, "pretrain_on": source, "classes": classes, "checkpoints": checkpoints}
     datasets[name] = datasets.get(name, {}) | tested
     return {"ablations": {name: {"dataset": name}}, "datasets": datasets, "recipes": {"": setting}}
