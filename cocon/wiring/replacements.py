@@ -14,7 +14,6 @@ Among the finished results that the plan replaces, it stops for:
 """
 
 import csv
-import json
 import os
 import shlex
 from collections import defaultdict
@@ -29,6 +28,7 @@ from cocon.config.advised_commands import CALLED_BY_FIT
 from cocon.config.defaults import has_new_defaults
 from cocon.datasets.registry import is_part
 from cocon.errors import ConfigError
+from cocon.evaluation.training_notes import read_lines
 from cocon.shards.writer import work_folder
 from cocon.text.terminal import printable, roughly
 from cocon.wiring.forgotten_settings import ForgottenSettings
@@ -232,8 +232,8 @@ class Replacements:
 
 def _seconds_in_log(file: Path) -> float:
     """Return the time of all epochs in a training's log, or 0 for another file."""
-    with suppress(OSError, ValueError, TypeError, AttributeError):
-        rows = map(json.loads, file.read_bytes().splitlines()) if file.suffix == ".jsonl" else ()
+    with suppress(OSError, TypeError):
+        rows = read_lines(file) if file.suffix == ".jsonl" else ()
         return float(sum(row.get("data_seconds", 0) + row.get("compute_seconds", 0) for row in rows))
     return 0.0
 
