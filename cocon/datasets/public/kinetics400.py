@@ -83,12 +83,10 @@ def _parse_seconds(text: str, table: Path, line: int) -> int:
     """Parse a whole number of seconds, written as 10 or as 10.0."""
     with contextlib.suppress(ValueError):
         return int(text)
-    try:
+    with contextlib.suppress(ValueError):
         seconds = float(text)
         if seconds.is_integer() and seconds >= 0:
             return int(seconds)
-    except ValueError:
-        pass
     raise DatasetError(
         f"{table}, line {line}: the time '{text}' is not a whole number of seconds",
         "take the official list, or correct the line",

@@ -22,7 +22,7 @@ def hint_on_other_names(missing: Iterable[Path], unlisted: Iterable[str]) -> str
     expected = {_identity(path.name): path.name for path in missing}
     names = sorted(unlisted)
     for name in names:
-        if name.lower().endswith(tuple(VIDEO_SUFFIXES)) and (listed := expected.get(_identity(name))):
+        if name.lower().endswith(VIDEO_SUFFIXES) and (listed := expected.get(_identity(name))):
             return (
                 f"your copy has {printable(name)} where the lists have {listed}; if the clips are the same, "
                 "give the files the listed names, with the suffix that they have"
