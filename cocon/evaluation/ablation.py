@@ -17,11 +17,7 @@ import numpy as np
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
 from cocon.evaluation.ablation_trainings import TrainingCurve
-from cocon.evaluation.accuracy_table import (
-    grouped,
-    rank,
-    what_is_tested,
-)
+from cocon.evaluation.accuracy_table import grouped, rank, what_is_tested
 from cocon.evaluation.gate import Gate
 from cocon.evaluation.intervals import Hits, Sample, accuracy_interval, too_few_groups
 from cocon.evaluation.linear import FrameSize

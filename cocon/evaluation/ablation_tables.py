@@ -13,14 +13,7 @@ from cocon.evaluation.ablation import (
     AblationResult,
     references_in,
 )
-from cocon.evaluation.accuracy_table import (
-    grouped,
-    heading,
-    listed_splits,
-    ordered,
-    span,
-    what_is_tested,
-)
+from cocon.evaluation.accuracy_table import grouped, heading, listed_splits, ordered, span, what_is_tested
 from cocon.evaluation.gate import Gate
 from cocon.evaluation.paired import PairedDifference
 from cocon.evaluation.paper import CONVENTION
@@ -33,23 +26,16 @@ from cocon.training.class_similarity import NEAREST
 def format_ablation(ablation: AblationResult) -> str:
     """Format each protocol's accuracies and paired differences, and then the similarity within classes."""
     measures = grouped(ablation.cells, lambda cell: cell.measure)
-    tables = _accuracy_tables(ablation)
-    tables += [_likeness(measures[measure]) for measure in (NEAR, COSINE) if measure in measures]
-    parts = [*map(as_text, tables), *_notes_on_videos(ablation)]
-    if ablation.warnings:
-        parts.append("\n".join(f"Warning: {warning}" for warning in ablation.warnings))
-    return "\n\n".join(parts)
-
-
-def _accuracy_tables(ablation: AblationResult) -> list[Table]:
-    """Return the table of each protocol's accuracies, followed by its differences to each reference."""
-    measures = grouped(ablation.cells, lambda cell: cell.measure)
     agreement = {cell.row_name: cell for cell in measures.get(AGREEMENT, [])}
     tables = []
     for cells in measures.values():
         if cells[0].is_accuracy and cells[0].nearest == 1:
             tables += [_accuracies(ablation, cells, agreement), *_differences(ablation, cells)]
-    return tables
+    tables += [_likeness(measures[measure]) for measure in (NEAR, COSINE) if measure in measures]
+    parts = [*map(as_text, tables), *_notes_on_videos(ablation)]
+    if ablation.warnings:
+        parts.append("\n".join(f"Warning: {warning}" for warning in ablation.warnings))
+    return "\n\n".join(parts)
 
 
 def notes_of(ablation: AblationResult) -> list[str]:

@@ -160,12 +160,16 @@ class AccuracyTable:
         self.splits = in_order({row.task.split for row in results})
         self.tested = [max(row.n for row in results if row.task.split == split) for split in self.splits]
 
+    def column(self, pretraining: str) -> dict[str, Accuracy]:
+        """Return the accuracies of a pretraining, by the views that it has."""
+        return {view: row[pretraining] for view, row in self.cells.items() if pretraining in row}
+
     def weights(self, pretraining: str) -> dict[str, float]:
         """Return each view's weight in the full ensemble; nothing if unknown, or for the baseline."""
         ensemble = self.cells.get(ENSEMBLE, {}).get(pretraining)
         if not ensemble or not ensemble.weights or (pretraining == RANDOM and len(self.pretrainings) > 1):
             return {}
-        views = [view for view, row in self.cells.items() if pretraining in row and view not in ENSEMBLES]
+        views = [view for view in self.column(pretraining) if view not in ENSEMBLES]
         return {view: ensemble.weights.get(view, 0.0) for view in views}
 
 
@@ -228,7 +232,7 @@ def _with_figures_below(table: AccuracyTable, *, spread_beside: bool) -> list[li
             accuracies.append(_accuracies(table, pretraining))
             padding = " " * (1 + _spread_width(table, pretraining))
         else:
-            cells = _cells_of(table, pretraining)
+            cells = table.column(pretraining)
             accuracies.append({view: f"{100 * cell.value:.1f}" for view, cell in cells.items()})
             spreads = {view: _spread(cell).strip("()") for view, cell in cells.items()}
             figures = {"95 % interval" if len(table.splits) == 1 else "spread": spreads} | figures
@@ -267,21 +271,17 @@ def _by_origin(table: AccuracyTable, columns: Sequence[Mapping[str, str]]) -> li
     return rows
 
 
-def _cells_of(table: AccuracyTable, pretraining: str) -> dict[str, Accuracy]:
-    return {view: row[pretraining] for view, row in table.cells.items() if pretraining in row}
-
-
 def _accuracies(table: AccuracyTable, pretraining: str) -> dict[str, str]:
     """Return a pretraining's accuracy and its spread for every view, padded so that the figures align."""
     width = _spread_width(table, pretraining)
     texts = dict.fromkeys(table.cells, f"- {'':<{width}}")
-    for view, cell in _cells_of(table, pretraining).items():
+    for view, cell in table.column(pretraining).items():
         texts[view] = f"{100 * cell.value:.1f} {_spread(cell):<{width}}"
     return texts
 
 
 def _spread_width(table: AccuracyTable, pretraining: str) -> int:
-    return max(len(_spread(cell)) for cell in _cells_of(table, pretraining).values())
+    return max(len(_spread(cell)) for cell in table.column(pretraining).values())
 
 
 def _further_figures(table: AccuracyTable, pretraining: str) -> dict[str, dict[str, str]]:
@@ -355,6 +355,11 @@ def listed_splits(splits: Sequence[str]) -> str:
     """Format the names of splits as "1, 2, 3", or as "1 to 10" if there are many."""
     many = len(splits) > 5 and list(splits) == [str(n) for n in range(1, len(splits) + 1)]
     return f"1 to {len(splits)}" if many else ", ".join(splits)
+
+
+def named_splits(splits: Sequence[str]) -> str:
+    """Format the names of splits as "split 1", or as "splits 1, 2, 3"."""
+    return f"{'splits' if len(splits) > 1 else 'split'} {listed_splits(splits)}"
 
 
 def aligned(table: list[list[str]]) -> str:

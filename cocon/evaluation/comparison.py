@@ -37,9 +37,8 @@ class Encoders:
         """Return its rows by protocol and view."""
         cells: dict[str, dict[str, Sequence[Result]]] = {}
         for protocol, rows in grouped(self.results, lambda row: row.task.protocol).items():
-            for view, by_pretraining in AccuracyTable(rows).cells.items():
-                if self.pretraining in by_pretraining:
-                    cells.setdefault(protocol, {})[view] = by_pretraining[self.pretraining].rows
+            if column := AccuracyTable(rows).column(self.pretraining):
+                cells[protocol] = {view: accuracy.rows for view, accuracy in column.items()}
         return cells
 
 

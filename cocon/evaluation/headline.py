@@ -71,7 +71,7 @@ class Headline:
         self.table = table = AccuracyTable([row for row in results if row.task.protocol == protocol])
         name = wanted if wanted in table.pretrainings else _main_of(table.pretrainings, checkpoints)
         self.pretraining = name
-        cells = {view: row[name] for view, row in table.cells.items() if name in row}
+        cells = table.column(name)
         # An ensemble follows the views that it joins, so the last of some views stands for them all.
         *_, overall_view = cells
         self.accuracy = cells[overall_view]

@@ -11,14 +11,7 @@ import numpy as np
 from cocon.datasets.manifest import in_order
 from cocon.datasets.registry import SOURCES, source
 from cocon.errors import DatasetError
-from cocon.evaluation.accuracy_table import format_tables as format_tables
-from cocon.evaluation.accuracy_table import (
-    grouped,
-    is_published,
-    listed_splits,
-    ordered,
-    position,
-)
+from cocon.evaluation.accuracy_table import grouped, is_published, named_splits, ordered, position
 from cocon.evaluation.audit import Duplicates, without_advice
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_warnings
@@ -54,6 +47,9 @@ _IF_ANY = (
     "protocol",
     "agreements",
     "checkpoints",
+    "by_class",
+    "comparisons",
+    "gains",
 )
 
 
@@ -190,13 +186,8 @@ class Summary:
         facts = self.facts_on(headline)
         return [warning for warning in warnings if without_advice(warning) not in facts]
 
-    @property
-    def facts(self) -> list[str]:
-        """Sentences on the duplicates and shortcuts of a public data set, which all its results share."""
-        return self.facts_on(self.headline() if self.results else None)
-
     def facts_on(self, headline: Headline | None) -> list[str]:
-        """Return the facts with the accuracies of any one headline; none unless the data set is public."""
+        """Return sentences on a public data set's duplicates and shortcuts, with a headline's accuracies."""
         if not self.public or headline is None:
             return []
         shortcuts = [without_advice(note) for note in self.notes if without_advice(note) != note]
@@ -242,10 +233,9 @@ class Summary:
         if len(self.reported) < len(self.results):
             headline = self.headline()
             splits = in_order({row.task.split for row in self.reported})
-            noun = "splits" if len(splits) > 1 else "split"
             of_all = Headline(self.results, headline.pretraining, protocol=headline.table.protocol)
             sentences.append(
-                f"So the result is for {noun} {listed_splits(splits)} only; summary.csv has all splits. "
+                f"So the result is for {named_splits(splits)} only; summary.csv has all splits. "
                 f"Their mean ({self._name_of_seen}) is {100 * of_all.accuracy.value:.1f} %."
             )
         return " ".join(filter(None, sentences))
@@ -362,18 +352,8 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
         write_csv(csv, labels, list(labels[0]))
     else:
         write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
-    for key in _IF_ANY:
-        if value := getattr(summary, key):
-            document[key] = value
-    if summary.by_class:
-        document["by_class"] = asdict(summary.by_class)
-    if summary.comparisons:
-        document["comparisons"] = [asdict(comparison) for comparison in summary.comparisons]
-    if summary.gains:
-        document["gains"] = {
-            protocol: {pretraining: asdict(gain) for pretraining, gain in gains.items()}
-            for protocol, gains in summary.gains.items()
-        }
+    parts = asdict(summary) | {"warnings": summary.warnings}
+    document |= {key: parts[key] for key in _IF_ANY if parts[key]}
     if summary.setting:
         document["setting"] = summary.setting.model_dump(mode="json")
         document["published"] = [cell.row() for cell in summary.published]
@@ -420,10 +400,7 @@ def seen_sentence(seen: Mapping[str, Sequence[int]]) -> str:
         return ""
     splits = {split: seen[split] for split in in_order(seen)}
     whole = [split for split, (count, total) in splits.items() if count == total]
-    parts = []
-    if whole:
-        noun = "splits" if len(whole) > 1 else "split"
-        parts.append(f"all of {noun} {listed_splits(whole)}")
+    parts = [f"all of {named_splits(whole)}"] if whole else []
     for split, (count, total) in splits.items():
         if count < total:
             parts.append(f"{count:,} of {total:,} of split {split}")

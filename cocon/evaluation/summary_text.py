@@ -4,13 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from cocon.datasets.registry import source
 from cocon.evaluation import authors_code
-from cocon.evaluation.accuracy_table import (
-    aligned,
-    format_tables,
-    in_blocks,
-    terminal_width,
-    wrapped,
-)
+from cocon.evaluation.accuracy_table import aligned, format_tables, in_blocks, terminal_width, wrapped
 from cocon.evaluation.class_tables import class_note, class_table
 from cocon.evaluation.comparison import Comparison
 from cocon.evaluation.headline import Headline
@@ -46,7 +40,7 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
     else:
         paragraphs.append(format_tables(summary.reported, width))
         paragraphs.append(format_cells(summary.published))
-        paragraphs.append(wrapped([*summary.training_data, *summary.facts], width))
+        paragraphs.append(wrapped([*summary.training_data, *summary.facts_on(summary.headline())], width))
         lines = _result_lines(summary, brief)
     if summary.comparisons:
         paragraphs.append(wrapped(lines, width))

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from cocon.config.schema import Clip
-from cocon.evaluation.accuracy_table import grouped, listed_splits, span
+from cocon.evaluation.accuracy_table import grouped, named_splits, span
 from cocon.evaluation.paper_table.figures import Figure, Origin, as_title, title_of_protocol
 from cocon.evaluation.summary import seen_sentence
 
@@ -28,19 +28,15 @@ def _means(figures: Sequence[Figure]) -> str:
             f"{f.column.dataset} ({title_of_protocol(f.column.protocol)})": f.cell.splits for f in figures
         }
     if len(set(splits.values())) == 1:
-        tested = _named(next(iter(splits.values())))
+        tested = named_splits(next(iter(splits.values())))
     else:
-        tested = " and ".join(f"{_named(names)} of {dataset}" for dataset, names in splits.items())
+        tested = " and ".join(f"{named_splits(names)} of {dataset}" for dataset, names in splits.items())
     if shows_splits(figures):
         has_deviation = any(len(names) > 1 for names in splits.values())
         return f"One seed; {'mean ± standard deviation over' if has_deviation else 'tested on'} {tested}."
     seeds = [len(figure.cell.seeds) for figure in figures]
     single = "; a row without ± has one seed" if 1 in seeds else ""
     return f"Mean ± standard deviation of {span([n for n in seeds if n > 1])} seeds, on {tested}{single}."
-
-
-def _named(splits: Sequence[str]) -> str:
-    return f"{'splits' if len(splits) > 1 else 'split'} {listed_splits(splits)}"
 
 
 def _pretraining(figures: Sequence[Figure]) -> Iterator[str]:
