@@ -14,6 +14,7 @@ from cocon.own.labels.files import completed_names, is_video
 from cocon.own.tables.columns import named, to_type, usual_column
 from cocon.text.decoding import read_lines
 from cocon.text.tables import Table
+from cocon.video import numbered_pictures
 
 _OF_CHARADES = {"id", "subject", "scene", "actions"}
 _REMARKS_OF_CHARADES = ("quality", "relevance", "verified", "script", "objects", "descriptions", "length")
@@ -194,8 +195,6 @@ def _names_file(name: str, folders: Sequence[Path]) -> bool:
 
 def _counts_frames(words: Sequence[str], folders: Sequence[Path]) -> bool:
     """Return whether the first number of a line is that of the pictures in the folder that it names."""
-    from cocon.video import numbered_pictures  # PyAV takes time to load
-
     name, number, *_ = words
     places = [folder / name for folder in folders if os.path.isdir(folder / name)]
     return any(len(numbered_pictures(place)) == int(number) for place in places)

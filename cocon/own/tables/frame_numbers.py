@@ -1,16 +1,15 @@
 """Converts the numbers of frames in a table to seconds."""
 
-from __future__ import annotations
-
 import math
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING
+
+import numpy as np
 
 from cocon.errors import DatasetError
-
-if TYPE_CHECKING:
-    import numpy as np
+from cocon.signals.recordings import frame_times
+from cocon.video import VideoError
+from cocon.video.whole import USUAL_FPS
 
 
 class FrameNumbers:
@@ -22,9 +21,6 @@ class FrameNumbers:
     @cached_property
     def _times(self) -> np.ndarray | None:
         """The seconds at which each frame begins and the last one ends; None for an unreadable file."""
-        from cocon.signals.recordings import frame_times
-        from cocon.video import VideoError  # PyAV takes time to load
-
         try:
             return frame_times(self._video)
         except VideoError:  # reported with the other missing and damaged files
@@ -41,8 +37,6 @@ class FrameNumbers:
         Raises:
             DatasetError: the video has no such frame.
         """
-        from cocon.video.decoder import USUAL_FPS
-
         if self._times is None:
             return start / USUAL_FPS, end / USUAL_FPS
         count = len(self._times) - 1

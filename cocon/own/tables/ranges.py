@@ -1,7 +1,5 @@
 """Parses the rows of a table that are time ranges of a recording."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections.abc import Mapping, Sequence
@@ -11,6 +9,7 @@ from functools import cache
 from cocon.datasets.manifest import Video
 from cocon.own.tables.frame_numbers import FrameNumbers
 from cocon.own.tables.time_columns import FRAMES, RangeColumns, value_of
+from cocon.video import Span
 
 log = logging.getLogger(__name__)
 
@@ -30,8 +29,6 @@ def with_ranges(
     Raises:
         DatasetError: a cell is not a time, or an end is not after its start.
     """
-    from cocon.video import Span
-
     unclear = columns.unclear(rows)
     frames_of = cache(FrameNumbers)
     ranged = []

@@ -15,6 +15,7 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
 from cocon.own.tables.columns import named
+from cocon.signals.recordings import duration
 from cocon.text.dialects import Rows
 from cocon.text.tables import cell_text
 from cocon.text.times import parse_time
@@ -23,6 +24,7 @@ from cocon.timelines.annotations.annotation import Annotation, Context, Export
 from cocon.timelines.annotations.observers import observer_column
 from cocon.timelines.annotations.rates import RATE_HINT, check_rate
 from cocon.timelines.annotations.video_names import VideoNames
+from cocon.video import VideoError
 
 _MEDIA = ("mediafilename", "mediafilepath", "mediafile")
 _PLAYER = re.compile(r"\|?\s*player #(\d+):?\s*", re.IGNORECASE)
@@ -234,9 +236,6 @@ def _players_in(source: str) -> dict[str, list[str]]:
 
 
 def _length(video: Path, where: str) -> float:
-    from cocon.signals.recordings import duration
-    from cocon.video import VideoError  # PyAV takes time to load
-
     try:
         return duration(video)
     except VideoError as error:

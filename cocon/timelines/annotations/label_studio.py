@@ -14,6 +14,7 @@ from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
 from cocon.own.tables.columns import named
 from cocon.own.tables.predictions import PredictionsError
+from cocon.signals.recordings import frame_times
 from cocon.timelines.annotations.annotation import Annotation, Context, Export
 from cocon.timelines.annotations.documents import read_xml
 from cocon.timelines.annotations.label_studio_export import (
@@ -25,6 +26,7 @@ from cocon.timelines.annotations.label_studio_export import (
     tags_to_read,
     tasks_of,
 )
+from cocon.video import VideoError
 
 LABEL_STUDIO = "Label Studio"
 #: The frames per second of a labeling configuration that names none.
@@ -232,9 +234,6 @@ def _check_default_rate(video: Path, last_frame: float, where: str, path: Path) 
 
     Label Studio's template has 25 frames/s, and its manual says to set those of the video.
     """
-    from cocon.signals.recordings import frame_times
-    from cocon.video import VideoError  # PyAV takes time to load
-
     try:
         times = frame_times(video)
     except VideoError:  # reported with the other damaged files

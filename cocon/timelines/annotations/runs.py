@@ -10,7 +10,9 @@ from pathlib import Path
 from typing import Self
 
 from cocon.errors import DatasetError
+from cocon.signals.recordings import frame_times
 from cocon.timelines.annotations.annotation import Annotation
+from cocon.video import VideoError
 
 #: Decoders disagree on the length of a video by up to so many frames.
 SLACK = 2
@@ -137,9 +139,6 @@ def frame_times_of(video: Path, table: str) -> list[float]:
     Raises:
         DatasetError: the video cannot be read. The message names the ``table`` that counts its frames.
     """
-    from cocon.signals.recordings import frame_times
-    from cocon.video import VideoError  # PyAV takes time to load
-
     try:
         return list(frame_times(video).tolist())
     except VideoError as error:
