@@ -88,10 +88,7 @@ class Context:
 
     def video_of(self, path: Path) -> str:
         """Return the video that a table is named after, or raise NoAnnotationsError."""
-        if video := self.names.named_like(path, alone=self.alone):
-            return video
-        error = self.names.none_like(path)
-        raise NoAnnotationsError(error.message, error.hint)
+        return self.names.of_file(path, alone=self.alone, error=NoAnnotationsError)
 
 
 @dataclass

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cocon.errors import DatasetError
-from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
+from cocon.own.labels.files import is_video
 from cocon.own.tables.columns import named
 from cocon.own.tables.time_columns import SECONDS_OF, UNITS, is_time
 from cocon.text.tables import Sheet, cell_text
@@ -21,7 +21,6 @@ _TIME_COLUMN = re.compile(r"(Begin Time|End Time|Duration) - (.+)")
 _FILE_COLUMNS = ("File", "File Path")
 #: Matches a line above the rows, such as "#file:///lab/a.mp4 -- offset: 500, duration: ..."
 _MEDIA = re.compile(r"#(.+?) -- offset")
-_VIDEOS = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
 #: Match the name and the values of a tier with our scores. An event that was added in ELAN has no score.
 _SCORES_OF = re.compile(rf"(.+?)( \({SCORE}\))+")
 _OUR_SCORE = re.compile(r"[01]\.\d\d|")
@@ -65,7 +64,7 @@ def read_elan_text(sheet: Sheet, top: Sequence[tuple[int, list[str]]], context: 
     if scale == 0.001:
         export.notes.append("times are milliseconds")
     media = [match[1] for _, cells in top if (match := _MEDIA.match(cells[0]))]
-    linked = next((name for name in media if name.lower().endswith(_VIDEOS)), "")
+    linked = next(filter(is_video, media), "")
     videos: dict[str, str] = {}
     for line, tier, begin, end, value, file in entries:
         where = f"{sheet.place}, line {line}"
@@ -169,7 +168,7 @@ def _begins_with_tier(row: Sequence[str]) -> bool:
     """
     if is_time(row[0]):
         return row[0] in row[4:] and not row[1]
-    return bool(row[0]) and not row[0].lower().endswith(_VIDEOS)
+    return bool(row[0]) and not is_video(row[0])
 
 
 def _are_same(cells: Sequence[str]) -> bool:

@@ -11,7 +11,7 @@ from typing import Any
 from urllib.parse import parse_qs, unquote, urlsplit
 
 from cocon.errors import DatasetError
-from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
+from cocon.own.labels.files import is_video
 from cocon.own.tables.columns import named
 from cocon.own.tables.predictions import PredictionsError
 from cocon.signals.recordings import frame_times
@@ -186,7 +186,7 @@ def _video_name(data: Json, context: Context, export: Export) -> str:
     for url in map(urlsplit, texts):
         local = parse_qs(url.query, errors="surrogateescape").get("d")
         name = local[0] if local else unquote(url.path, errors="surrogateescape")
-        if "video" in data or name.lower().endswith((*VIDEO_SUFFIXES, *RARE_SUFFIXES)):
+        if "video" in data or is_video(name):
             return name
     raise KeyError("video")
 

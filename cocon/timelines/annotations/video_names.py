@@ -65,7 +65,8 @@ class VideoNames:
         """Return the video as :meth:`match` does, but raise DatasetError if there is none."""
         if video := self.match(name, where):
             return video
-        raise self._missing(name, where)
+        hint = "put the video there, or give it the name that it had when it was annotated"
+        raise DatasetError(f"{where}: {self._missing(name)}", hint)
 
     def named_like(self, path: Path, *, alone: bool) -> str | None:
         """Return the video that a file is named after, as ``a.mp4`` for ``a_labels.csv``, or None.
@@ -85,16 +86,12 @@ class VideoNames:
                 return self._nearest(named, parts, stem, str(path))
         return self._videos[0] if alone and len(self._videos) == 1 else None
 
-    def none_like(self, path: Path) -> DatasetError:
-        """Return the error for a file that is named after no video."""
-        hint = f"give the file the name of its video: a.mp4 has a{path.suffix}"
-        return self._missing(_APPENDED.sub("", path.stem), str(path), hint)
-
-    def of_file(self, path: Path, *, alone: bool) -> str:
-        """Return the video as :meth:`named_like` does, but raise DatasetError if there is none."""
+    def of_file(self, path: Path, *, alone: bool, error: type[DatasetError] = DatasetError) -> str:
+        """Return the video as :meth:`named_like` does, but raise an ``error`` if there is none."""
         if video := self.named_like(path, alone=alone):
             return video
-        raise self.none_like(path)
+        hint = f"give the file the name of its video: a.mp4 has a{path.suffix}"
+        raise error(f"{path}: {self._missing(_APPENDED.sub('', path.stem))}", hint)
 
     def of_sheet(self, sheet: Sheet) -> str | None:
         """Return the video that one of several sheets is named after, or None."""
@@ -160,13 +157,10 @@ class VideoNames:
                     "put each video into a folder that is named as in its path, or correct one of the paths",
                 )
 
-    def _missing(self, name: str, where: str, hint: str = "") -> DatasetError:
+    def _missing(self, name: str) -> str:
         near = difflib.get_close_matches("".join(_parts(name)[-1:]), self._named, n=1)
         similar = f"; the nearest name is {self._named[near[0]][0]}" if near else ""
-        return DatasetError(
-            f"{where}: {self.folder} has no video '{name}'{similar}",
-            hint or "put the video there, or give it the name that it had when it was annotated",
-        )
+        return f"{self.folder} has no video '{name}'{similar}"
 
     @cached_property
     def _videos(self) -> list[str]:
