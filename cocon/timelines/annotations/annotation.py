@@ -14,6 +14,7 @@ from cocon.errors import DatasetError
 from cocon.text.tables import cell_text, check_text
 from cocon.text.terminal import printable
 from cocon.timelines.annotations.video_names import VideoNames
+from cocon.video import Span
 
 #: The label of time that was watched, and in which nothing happens.
 NONE = sets.NONE
@@ -21,6 +22,8 @@ NONE = sets.NONE
 UNWATCHED = "not annotated"
 #: The author that we write into files, and by which we recognise them.
 AUTHOR = "CoCon"
+#: Tables have times in milliseconds, so a shorter gap or overlap is rounding, s.
+ROUNDING = 0.002
 
 Segment = tuple[float, float, str | None, float]
 """Start and end (s), label and score. The label None is background; the empty one, time nobody looked at."""
@@ -155,6 +158,11 @@ def without_events(watched: Mapping[str, str], annotations: Iterable[Annotation]
     return [
         Annotation(video, 0.0, math.inf, NONE, watched[video]) for video in watched if video not in covered
     ]
+
+
+def span_of(rows: Sequence[Annotation]) -> Span:
+    """Return the time from the first start to the last end."""
+    return Span(min(row.start for row in rows), max(row.end for row in rows))
 
 
 def as_meant(label: str) -> str:

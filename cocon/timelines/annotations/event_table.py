@@ -16,6 +16,7 @@ from cocon.own.tables.typed_ranges import parse_range
 from cocon.text.tables import Sheet, Table
 from cocon.timelines.annotations.annotation import (
     NONE,
+    ROUNDING,
     Annotation,
     Context,
     Export,
@@ -25,7 +26,6 @@ from cocon.timelines.annotations.annotation import (
 from cocon.timelines.annotations.event_columns import Layout, layout_of
 from cocon.timelines.annotations.rates import check_rate
 from cocon.timelines.annotations.runs import Change, Steps, are_frames, frame_times_of, regular_step
-from cocon.timelines.annotations.stretches import ROUNDING
 from cocon.timelines.annotations.wall_clock import convert_clock_times
 from cocon.timelines.recordings.unmarked import gaps
 from cocon.video import Span

@@ -9,8 +9,7 @@ from typing import NamedTuple
 from cocon.errors import DatasetError
 from cocon.own.tables.columns import to_type
 from cocon.text.words import counted, listed, look_alike
-from cocon.timelines.annotations.annotation import NONE, Annotation, Export
-from cocon.timelines.annotations.stretches import span_of
+from cocon.timelines.annotations.annotation import NONE, Annotation, Export, span_of
 
 _ROLE = (
     "observer|coder|rater|annotator|scorer|label+er|reviewer|assessor|evaluator|judge|analyst|"

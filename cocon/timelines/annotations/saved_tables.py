@@ -8,16 +8,15 @@ A row whose label has been emptied withdraws the earlier answers about its time.
 
 import math
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations, product
 from pathlib import Path
 from typing import NamedTuple
 
 from cocon.own.tables.columns import saved_rows
 from cocon.text.words import look_alike
-from cocon.timelines.annotations.annotation import NONE, Annotation, Export
+from cocon.timelines.annotations.annotation import NONE, ROUNDING, Annotation, Export, span_of
 from cocon.timelines.annotations.observers import SecondOpinion
-from cocon.timelines.annotations.stretches import ROUNDING, clipped, span_of, stretches_of
 from cocon.timelines.recordings.unmarked import gaps
 from cocon.video import Span
 
@@ -103,8 +102,8 @@ def join_saved_tables(exports: Sequence[Export], reference: str = "") -> list[Se
             names = one.author.observer, other.author.observer
             opinion = opinions.setdefault(names, SecondOpinion(*names, [], [], in_excerpts=True))
             rest_is_unknown = one.rows[0]._replace(start=0.0, end=math.inf, label="")
-            opinion.learned.extend([rest_is_unknown, *clipped(one.rows, span)])
-            opinion.compared.extend([rest_is_unknown, *clipped(other.rows, span)])
+            opinion.learned.extend([rest_is_unknown, *_clipped(one.rows, span)])
+            opinion.compared.extend([rest_is_unknown, *_clipped(other.rows, span)])
     return list(opinions.values())
 
 
@@ -141,9 +140,32 @@ def _answers_by_video(saved: dict[int, Export]) -> dict[str, list[_Answer]]:
         for row in rows:
             accepted_together[row.video, row.accepted_at].append(row)
         for (video, accepted_at), accepted in accepted_together.items():
-            for stretch in stretches_of(accepted):
+            for stretch in _stretches_of(accepted):
                 answers[video].append(_Answer(author, accepted_at, span_of(stretch), stretch))
     return answers
+
+
+def _stretches_of(rows: Iterable[Annotation]) -> list[list[Annotation]]:
+    """Group rows into stretches of uninterrupted time, in their order."""
+    stretches: list[list[Annotation]] = []
+    end = -math.inf
+    for row in sorted(rows, key=lambda row: row.start):
+        if row.start > end + ROUNDING:
+            stretches.append([])
+        stretches[-1].append(row)
+        end = max(end, row.end)
+    return stretches
+
+
+def _clipped(rows: Iterable[Annotation], span: Span) -> list[Annotation]:
+    """Return the parts of rows that lie in a span. A point at its end lies outside."""
+    parts = []
+    for row in rows:
+        start = max(row.start, span.start)
+        end = min(row.end, span.end)
+        if start < end or span.start <= row.start < span.end:
+            parts.append(row._replace(start=start, end=end))
+    return parts
 
 
 def _contested(one: _Answer, other: _Answer) -> Span | None:
@@ -171,7 +193,7 @@ def _agree(one: _Answer, other: _Answer, span: Span) -> bool:
     """Return whether two answers have exactly the same events in a span."""
 
     def events(answer: _Answer) -> set[tuple[float, float, str]]:
-        return {(row.start, row.end, row.label) for row in clipped(answer.rows, span) if row.label != NONE}
+        return {(row.start, row.end, row.label) for row in _clipped(answer.rows, span) if row.label != NONE}
 
     return events(one) == events(other)
 
@@ -182,7 +204,7 @@ def _overlaid(answers: Sequence[_Answer]) -> list[_Answer]:
     for answer in answers:
         taken = [earlier.span for earlier in kept if _contested(earlier, answer)]
         for free in gaps(taken, Span(0.0, math.inf), ROUNDING):
-            if rows := clipped(answer.rows, free):
+            if rows := _clipped(answer.rows, free):
                 kept.append(answer._replace(span=span_of(rows), rows=rows))
     return kept
 
