@@ -37,7 +37,6 @@ def write_page(
     table: LabelTable,
     videos: Sequence[Video],
     shards: ShardSet | Sequence[SignalShard],
-    background: str = "",
     answered: Mapping[str, float] | None = None,
 ) -> None:
     """Write the page.
@@ -48,17 +47,15 @@ def write_page(
         table: what the page saves, with the labels that are given on it.
         videos: those of ``table.suggested``.
         shards: that have their frames; without videos, those of the tracks and sensors.
-        background: the label of time that shows none of the classes; empty: there is no such label.
         answered: when the table's clips were answered, by id, in seconds since 1970.
     """
-    labels = {row["label"] for row in table.rows.values()} - {"", background}
+    labels = {row["label"] for row in table.rows.values()} - {""}
     times = {name: time_cell(time) for name, time in (answered or {}).items()}
     data = {
         **shared_data(title, table),
         "rows": [(name, row | {ACCEPTED_AT: times.get(name, "")}) for name, row in _by_id(table.rows)],
         "suggested": _by_id(table.suggested),
         "classes": sorted(labels),
-        "background": background,
     }
     if isinstance(shards, ShardSet):
         clips = [_clip(video, shards, path.parent) for video in videos]

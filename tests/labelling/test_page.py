@@ -35,7 +35,7 @@ def page_of(results: Results, path: Path, shown: slice = slice(7)) -> Path:
     videos[12].id = videos[12].group = "caf\udce9"
     suggested = [videos[0], replace(videos[1], splits={"1": "test"}), *videos[2:]][shown]
     shards = ShardSet.of_folder(results.folder / "shards/rgb")
-    write_page(path, "<videos>", LabelTable.of(videos, suggested), suggested, shards, "none of the classes")
+    write_page(path, "<videos>", LabelTable.of(videos, suggested), suggested, shards)
     return path
 
 
@@ -117,16 +117,16 @@ def test_clips_move_and_keys_label_them_across_a_reload(
     assert tab.inner_text("#progress") == "Clip 5 of 7; 3 labelled"
     keyboard.press("Enter")
     enter(tab, "007")
-    keyboard.press("-")
+    keyboard.press("ArrowRight")
     keyboard.type("wa")
     keyboard.press("Tab")
-    assert digits(tab) == ["1 </script>", "2 walk", f"3 {HOSTILE}", "4 007", "- none of the classes"]
+    assert digits(tab) == ["1 </script>", "2 walk", f"3 {HOSTILE}", "4 007"]
     # Another page, which shows none of these clips, saves their labels too.
     visit(tab, page_of(results, tmp_path / "label.html", slice(8, 9)))
     assert f"0_1.mp4: {HOSTILE}" in tab.inner_text("#others")
     saved = listed(save(tab, tmp_path / "labels.csv"))
     assert [video.label for video in saved[:12]] == [
-        *("</script>", HOSTILE, "", "walk", "007", "none of the classes", "walk"),
+        *("</script>", HOSTILE, "", "walk", "007", "", "walk"),
         *("", "", "", "</script>", "walk"),
     ]
     assert [video.splits["1"] for video in saved] == ["train", "test", *["train"] * 78]

@@ -40,7 +40,7 @@ function refresh() {
 function usedClasses(except) {
   const entries = [...ownEntries().filter((_, place) => place !== except), ...noticed.others];
   const names = new Set([...data.classes, ...entries.map(signatureOf)]);
-  return [...names].filter((name) => name && name !== data.background);
+  return [...names].filter(Boolean);
 }
 
 // A typing error leaves no class, and its correction takes over its digit.
@@ -52,7 +52,7 @@ function updateClasses() {
 
 function matches() {
   const typed = plain(field.value);
-  const found = [...classes(), data.background].filter((name) => name && plain(name).includes(typed));
+  const found = classes().filter((name) => plain(name).includes(typed));
   return found.sort((a, b) => plain(b).startsWith(typed) - plain(a).startsWith(typed));
 }
 
@@ -124,7 +124,7 @@ const typedName = () => field.value.normalize("NFC").trim();
 function labelAsTyped() {
   const typed = typedName();
   const others = usedClasses(state.current); // the only clip of a class may spell it anew
-  const known = [...others, data.background].find((name) => plain(name) === plain(typed));
+  const known = others.find((name) => plain(name) === plain(typed));
   if (!known && refuseName(typed, others)) return false;
   label(known ?? typed);
   return true;
@@ -133,7 +133,7 @@ function labelAsTyped() {
 function showClasses() {
   const buttons = matches().map((name) => {
     const button = element("button", { type: "button", onclick: () => label(name) });
-    const key = name === data.background ? "-" : digitOf(name);
+    const key = digitOf(name);
     if (key) button.append(element("kbd", {}, key), " ");
     button.append(element("bdi", {}, name));
     button.setAttribute("aria-pressed", name === currentLabel());
@@ -209,10 +209,10 @@ function onKey(event) {
     const first = field.value && matches()[0];
     act = { Escape: () => go(state.current), Tab: first && (() => label(first)) }[event.key];
   } else {
-    // On a French keyboard the key 6 gives "-"; its letters, as "é", may begin the name of a class.
+    // On a French keyboard the key 1 gives "&"; its letters, as "é", may begin the name of a class.
     const digit = !event.shiftKey && !/^\p{L}$/u.test(event.key) && /^Digit(\d)$/.exec(event.code);
     const key = digit ? digit[1] : event.key;
-    const name = key === "-" ? data.background : state.slots[DIGITS.indexOf(key)];
+    const name = state.slots[DIGITS.indexOf(key)];
     act = name ? () => labelByKey(name) : {
       ArrowLeft: () => go(state.current - 1),
       ArrowRight: () => go(state.current + 1),

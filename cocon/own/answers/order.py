@@ -41,12 +41,12 @@ class Answer(NamedTuple):
     table: str = ""
 
 
-def as_answers(marks: Iterable[tuple[str, float, Mark]], table: str = "") -> list[Answer]:
+def as_answers(marks: Iterable[tuple[str, float, Mark]]) -> list[Answer]:
     """Return one answer for the marks of each item and time."""
     grouped = defaultdict(set)
     for item, time, mark in marks:
         grouped[item, time].add(mark)
-    return [Answer(item, time, tuple(sorted(said)), table) for (item, time), said in grouped.items()]
+    return [Answer(item, time, tuple(sorted(said))) for (item, time), said in grouped.items()]
 
 
 def last_of(answers: Iterable[Answer]) -> list[Answer]:
