@@ -13,7 +13,7 @@ from cocon.datasets.manifest import Video
 from cocon.files import fingerprint, write_text
 from cocon.migrations.browser_answers import script_for_labels
 from cocon.own.tables.columns import ACCEPTED_AT, ACCEPTED_LABEL, EMPTY, PROJECT, SAVE, time_cell
-from cocon.own.tables.label_table import LabelTable, Row, name_of
+from cocon.own.tables.label_table import LabelTable, name_of
 from cocon.report.pictures import spaced, thumbnail
 from cocon.report.signal_pictures import aspect_of_curves, curves, stacked_skeletons
 from cocon.shards import ShardSet
@@ -53,8 +53,8 @@ def write_page(
     times = {name: time_cell(time) for name, time in (answered or {}).items()}
     data = {
         **shared_data(title, table),
-        "rows": [(name, row | {ACCEPTED_AT: times.get(name, "")}) for name, row in _by_id(table.rows)],
-        "suggested": _by_id(table.suggested),
+        "rows": [(name, row | {ACCEPTED_AT: times.get(name, "")}) for (name, _), row in table.rows.items()],
+        "suggested": [(name, row) for (name, _), row in table.suggested.items()],
         "classes": sorted(labels),
     }
     if isinstance(shards, ShardSet):
@@ -80,11 +80,6 @@ def shared_data(title: str, table: LabelTable) -> dict[str, Any]:
         "constant": {PROJECT: table.project},
         "unreadable": sorted(EMPTY),
     }
-
-
-def _by_id(rows: Mapping[str, Row]) -> list[tuple[str, Row]]:
-    """Return the rows of a table of clips, each with the id of its clip."""
-    return [(key.removesuffix(f"\n{row['label']}"), row) for key, row in rows.items()]
 
 
 def render_page(template: str, **values: Any) -> str:

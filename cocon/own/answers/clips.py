@@ -130,7 +130,7 @@ def with_answers(clips: Mapping[str, Video], answers: Iterable[Answer]) -> dict[
 
 def _by_item(videos: Sequence[Video]) -> dict[str, Video]:
     rows = LabelTable.of(videos, []).rows
-    return {_item_of(rows[f"{video.id}\n{video.label}"]): video for video in videos}
+    return {_item_of(rows[video.id, video.label]): video for video in videos}
 
 
 def _item_of(row: Mapping[str, str]) -> str:

@@ -12,6 +12,7 @@ from cocon.own.tables.columns import PROJECT, with_safe_times
 from cocon.video import Footage
 
 Row = dict[str, str]
+_FRAMES = ("start_frame", "end_frame")
 
 
 @dataclass(frozen=True)
@@ -26,41 +27,37 @@ class LabelTable:
     """
 
     columns: list[str]
-    rows: Mapping[str, Row]
-    suggested: Mapping[str, Row]
+    rows: Mapping[tuple[str, str], Row]
+    suggested: Mapping[tuple[str, str], Row]
     project: str = ""
 
     @classmethod
-    def of(cls, videos: Sequence[Video], suggested: Sequence[Video], project: str = "") -> Self:
-        """Return the table in which these videos keep their ids, labels, roles and groups."""
+    def of(
+        cls,
+        videos: Sequence[Video],
+        suggested: Sequence[Video],
+        project: str = "",
+        times: Sequence[str] = ("start", "end"),
+    ) -> Self:
+        """Return the table in which these videos keep their ids, labels, roles and groups.
+
+        ``times`` are the titles of the columns that have the start and the end of a range in seconds.
+        """
         every = [*videos, *suggested]
         splits = {name: f"split_{name}" for name in splits_of(every)}
         if len(splits) == 1:
             splits = dict.fromkeys(splits, "split")
         groups = {video.group for video in every if video.group not in ("", _id_of_file(video))}
-        rows = {f"{video.id}\n{video.label}": _row(video, splits, groups) for video in videos}
-        new = {f"{video.id}\n{video.label}": _row(video, splits, groups) for video in suggested}
+        rows = {(video.id, video.label): _row(video, splits, groups, times) for video in videos}
+        new = {(video.id, video.label): _row(video, splits, groups, times) for video in suggested}
         used = {column for row in (*rows.values(), *new.values()) for column in row}
-        columns = ["video", "start", "end", "start_frame", "end_frame", "label", *splits.values(), "group"]
+        columns = ["video", *times, *_FRAMES, "label", *splits.values(), "group"]
         columns = [column for column in columns if column in used]
         return cls([*columns, PROJECT] if project else columns, rows, new, project)
 
-    def renamed(self, names: Mapping[str, str]) -> Self:
-        """Return the table with new names for some columns."""
-
-        def rename(row: Row) -> Row:
-            return {names.get(column, column): cell for column, cell in row.items()}
-
-        return type(self)(
-            [names.get(column, column) for column in self.columns],
-            {key: rename(row) for key, row in self.rows.items()},
-            {key: rename(row) for key, row in self.suggested.items()},
-            self.project,
-        )
-
     def write(self, path: Path) -> None:
         """Write it as CSV, the rows to label first."""
-        others = [row for name, row in self.rows.items() if name not in self.suggested]
+        others = [row for key, row in self.rows.items() if key not in self.suggested]
         rows = (with_safe_times(row) | {PROJECT: self.project} for row in (*self.suggested.values(), *others))
         write_csv(path, rows, self.columns)
 
@@ -79,7 +76,7 @@ def _id_of_file(video: Video) -> str:
     return video.id.rpartition("@")[0] if video.span and "@" in video.id else video.id
 
 
-def _row(video: Video, splits: Mapping[str, str], groups: Collection[str]) -> Row:
+def _row(video: Video, splits: Mapping[str, str], groups: Collection[str], times: Sequence[str]) -> Row:
     """Return the cells of a video, given the column of each split, and the groups that need a cell."""
     row = {"video": name_of(video), "label": video.label}
     row |= {column: video.splits.get(name) or "none" for name, column in splits.items()}
@@ -88,6 +85,6 @@ def _row(video: Video, splits: Mapping[str, str], groups: Collection[str]) -> Ro
     if video.span:
         # From the id, which has frame numbers if the table had them: other cells would give another id.
         start, _, end = video.id.rpartition("@")[2].partition("-")
-        unit = "_frame" if start.startswith("f") else ""
-        row |= {f"start{unit}": start.lstrip("f"), f"end{unit}": end.lstrip("f").replace("end", "")}
+        start_column, end_column = _FRAMES if start.startswith("f") else times
+        row |= {start_column: start.lstrip("f"), end_column: end.lstrip("f").replace("end", "")}
     return row

@@ -137,7 +137,7 @@ def read_annotations(
     names = VideoNames(videos, {recording.id: recording.video for recording in layout})
     # The tables that the labelling page saves have fixed column names.
     columns = columns or Columns()
-    if columns != Columns() and all(saved_marks(path, **SAVED_TIME_COLUMNS) for path in files):
+    if columns != Columns() and all(saved_marks(path, *SAVED_TIME_COLUMNS) for path in files):
         columns = Columns()
     context = Context(names, columns, source.is_dir(), is_single_file, literal, maybe_clips)
 

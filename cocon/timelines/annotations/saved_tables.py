@@ -22,7 +22,7 @@ from cocon.video import Span
 
 #: `cocon suggest` gives these names to its columns of times in a project whose settings name other columns or
 #: units. They tell that those settings are not meant for this table.
-SAVED_TIME_COLUMNS = {"start": "start_seconds", "end": "end_seconds"}
+SAVED_TIME_COLUMNS = ("start_seconds", "end_seconds")
 
 
 def saved_marks(path: Path, start: str, end: str) -> list[dict[str, str]]:

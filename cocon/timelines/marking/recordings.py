@@ -82,14 +82,14 @@ class Recordings:
             for event in events:
                 rows.append(self.row(recording, Span(event.start, event.end), event.label, event.split))
         suggested = [self.row(recording, span, "", split) for recording, span, split in excerpts]
-        table = LabelTable.of(rows, suggested, self.project)
-        return table.renamed(SAVED_TIME_COLUMNS) if self.has_own_columns else table
+        times = SAVED_TIME_COLUMNS if self.has_own_columns else ("start", "end")
+        return LabelTable.of(rows, suggested, self.project, times)
 
     def carried_rows(self) -> list[Row]:
         """Return the rows of the table and those of the withdrawn time, with the times of their answers."""
         withdrawn = [event for event in self.answered if not event.label]
         times = {
-            f"{range_id(event.recording, Span(event.start, event.end))}\n{event.label}": time_cell(time)
+            (range_id(event.recording, Span(event.start, event.end)), event.label): time_cell(time)
             for event, time in self.answered.items()
         }
         rows = replace(self, events=[*self.events, *withdrawn]).table([]).rows

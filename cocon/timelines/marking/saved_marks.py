@@ -74,7 +74,7 @@ class RecordingAnswers(ProjectAnswers):
 
     def saved_rows(self, path: Path) -> list[Row]:
         """Take a table with the columns of a page. Its times are called "start" and "end"."""
-        return saved_marks(path, "start", "end") or saved_marks(path, **SAVED_TIME_COLUMNS)
+        return saved_marks(path, "start", "end") or saved_marks(path, *SAVED_TIME_COLUMNS)
 
     def answers_in(self, rows: Sequence[Row], column: str) -> list[Answer]:
         """Return an answer for each accepted excerpt, or none if the rows are of other recordings."""
