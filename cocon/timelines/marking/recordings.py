@@ -14,9 +14,8 @@ from cocon.own.known.set_aside import read_set_aside
 from cocon.own.partners.observed import with_own_files
 from cocon.own.tables.columns import ACCEPTED_AT, CARRIED, time_cell
 from cocon.own.tables.label_table import LabelTable, Row
-from cocon.own.tables.table_owner import project_cell, read_settings
+from cocon.own.tables.table_owner import project_cell
 from cocon.shards.ranges import range_of
-from cocon.timelines.annotations.read import annotation_files
 from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.recordings.background import events_of, watched_parts
@@ -114,8 +113,8 @@ def read_features(results: Path) -> dict[str, StepFeatures]:
     return {path.stem: StepFeatures.read(path) for path in files}
 
 
-def read_recordings(results: Path) -> Recordings:
-    """Read ``results/<name>`` and, from within the project's working folder, its table as it is now.
+def read_recordings(results: Path, settings: FolderDataset | None, *, has_new_table: bool) -> Recordings:
+    """Read ``results/<name>`` and, if the project's settings are known, its table as it is now.
 
     A table that has just been saved therefore counts without another run.
 
@@ -123,7 +122,6 @@ def read_recordings(results: Path) -> Recordings:
         CoConError: a file is missing or damaged, or the table has been given a fault since the last run.
     """
     recordings = _read_results(results)
-    settings = read_settings(results)
     if settings is None or settings.table is None:
         return recordings
     recordings = replace(recordings, has_own_columns=settings.columns != Columns())
@@ -132,7 +130,7 @@ def read_recordings(results: Path) -> Recordings:
             recordings_in_table(settings), features=recordings.features, project=recordings.project
         )
     except CoConError:
-        if _is_newer(settings.table, results / "events.csv"):
+        if has_new_table:
             raise
         # The table or the recordings have been moved, and the results still say the same.
         return recordings
@@ -180,9 +178,3 @@ def recordings_in_table(settings: FolderDataset) -> Recordings:
     test_only = frozenset(name for name, recording in listed.items() if recording.is_tested(split))
     has_own_columns = settings.columns != Columns()
     return Recordings(paths, groups, test_only, events, {}, has_own_columns, is_of_table=bool(settings.table))
-
-
-def _is_newer(table: Path, result: Path) -> bool:
-    """Return whether a table, or any file of a folder of annotations, was written after a result."""
-    written = result.stat().st_mtime if result.exists() else 0
-    return any(file.exists() and file.stat().st_mtime > written for file in annotation_files(table))

@@ -45,7 +45,8 @@ def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
         CoConError: a result is missing or damaged, or a table has a fault.
     """
     project = RecordingAnswers(results, read_settings(results))
-    project.recordings = read_recordings(results)
+    has_new_table = project.table_changed() > project.last_run()
+    project.recordings = read_recordings(results, project.settings, has_new_table=has_new_table)
     answers = project.for_page(output)
     news = defaultdict(list)
     for answer in within(answers, differences(project.present()[0], answers)):
