@@ -13,7 +13,7 @@ from cocon.own.labels.class_columns import (
     join_label_columns,
     refuse_unclear_train,
 )
-from cocon.own.labels.cut_clips import TIMES, table_of_cut_clips
+from cocon.own.labels.cut_clips import name_cut_files
 from cocon.own.labels.files import has_file, is_video
 from cocon.own.labels.forms import list_of_ids, name_by_titles, name_numbers_of_list, name_without_titles
 from cocon.own.tables.columns import COLUMNS, check_found, known_names, named, to_type, usual_column
@@ -41,9 +41,7 @@ def open_videos(
         DatasetError: the file is no table, or lacks a column that the user has named.
     """
     with open_table(path, dict.fromkeys(also, ()) | dict(known_names(columns))) as opened:
-        candidates = folders if set(TIMES) <= set(opened.columns) else ()
-        cut_tables = (table_of_cut_clips(path, folder, columns) for folder in candidates)
-        table = next(filter(None, cut_tables), None) or list_of_ids(opened, folders) or opened
+        table = list_of_ids(opened, folders) or opened
         if not columns.video:
             _name_fullest_paths(table, folders)
         if table.is_list:
@@ -54,6 +52,8 @@ def open_videos(
         check_found(table.path, columns, asked)
         if video := asked.get(columns.video) or usual_column(table, "video"):
             table.rename(video, "video")
+        for folder in folders:
+            name_cut_files(table, folder, columns)
         yield table
         if table is not opened:
             table.say()
@@ -147,12 +147,12 @@ def only_seems_to_have_times(path: Path, folder: Path, columns: Columns) -> bool
 
     So it is with Kinetics and Diving48, and with classes that are called "start" or "stop".
     """
-    if table_of_cut_clips(path, folder, columns):
-        return True
     if not path.is_file() or columns.start or columns.end:
         return False
     # The reader of its real format reports any fault.
     with contextlib.suppress(DatasetError), open_table(path, known_names(columns)) as table:
+        if name_cut_files(table, folder, columns):
+            return True
         sides = by_side(table.columns, columns).values()
         times = {column for side in sides for column in side} | set(filter(clock_unit, table.columns))
         if not times:  # the reader of times would ask which of two columns of videos is meant

@@ -6,7 +6,7 @@ import pytest
 
 from cocon.config.schema import Columns, FolderDataset
 from cocon.own.folder.listing import list_videos
-from cocon.own.labels.cut_clips import table_of_cut_clips
+from cocon.own.labels.table import only_seems_to_have_times, open_videos
 from cocon.own.tables.inputs import videos_from
 from cocon.timelines.recordings.rows import has_times
 from tests.video_files import moving, write
@@ -44,7 +44,7 @@ def test_a_prediction_finds_the_files_below_the_table() -> None:
 
 def test_the_times_stay_times_if_an_uncut_video_is_there() -> None:
     Path("videos/b.mp4").write_bytes(b"video")
-    assert table_of_cut_clips(TABLE, Path("videos"), Columns()) is None
+    assert not only_seems_to_have_times(TABLE, Path("videos"), Columns())
 
 
 @pytest.mark.parametrize(("frames", "is_cut"), [(10, True), (150, False)])
@@ -55,6 +55,6 @@ def test_a_file_that_is_named_by_the_id_alone_is_cut_if_it_is_no_longer_than_its
     for name in "ab":
         write(Path(f"by_id/{name}.mp4"), moving(frames, 32, 32))
     TABLE.write_text("label,youtube_id,time_start,time_end\nfall,a,0,1\nrun,b,3,4\n")
-    table = table_of_cut_clips(TABLE, Path("by_id"), Columns())
-    videos = [row["video"] for row in table.peek().values()] if table else []
+    with open_videos(TABLE, [Path("by_id")], Columns()) as table:
+        videos = [row["video"] for row in table.peek().values() if "video" in row]
     assert videos == (["a.mp4", "b.mp4"] if is_cut else [])
