@@ -1,7 +1,6 @@
 """Joins lists with a file for each split, such as MMAction2's train.txt and val.txt, into one table."""
 
 import os
-import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -150,9 +149,4 @@ def _paths_beside(table: Path, names: Sequence[str], folder: Path) -> dict[str, 
 
 def _split_in_name(path: Path) -> str:
     """Return the one split in ``k400_val_list.txt``, ``trainlist01.txt`` or ``test/labels.csv``, or ""."""
-    words = re.findall(r"[a-z]+", path.stem.lower())
-    roles = {role_of(word.removesuffix("list")) for word in words}
-    if not any(roles):
-        roles = {role_in_name(path.parent.name)}
-    splits = [split for split in (TRAIN, VALIDATION, TEST) if split in roles]
-    return splits[0] if len(splits) == 1 else ""
+    return role_in_name(path.stem.lower().replace("list", "_")) or role_in_name(path.parent.name) or ""

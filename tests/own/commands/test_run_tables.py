@@ -65,6 +65,8 @@ def test_the_first_list_trains_and_the_second_is_tested() -> None:
         ("trainlist01.txt val.txt testlist01.txt", "train validation test"),
         ("train/metadata.csv valid/metadata.csv", "train validation"),
         ("test/train.txt test/val.txt", "train validation"),
+        ("train_val.txt test.txt", "train test"),
+        ("train.txt val_test.txt", ""),
         ("train.txt interval.txt", ""),
         ("train.txt train.txt", ""),
         ("train.txt train2.txt val.txt", ""),
