@@ -22,6 +22,7 @@ from cocon.own.labels.rows import check_one_label, merge_repeated
 from cocon.own.labels.table import name_asked_labels, name_labels_of_model, open_videos
 from cocon.own.labels.values import has_rows, label_sets_per_video, per_video
 from cocon.own.tables.columns import EMPTY, Row, named, read_rows, to_type
+from cocon.own.tables.predictions import drop_predicted_rows
 from cocon.own.tables.time_columns import RangeColumns
 from cocon.text.tables import Table
 from cocon.text.terminal import printable
@@ -54,12 +55,10 @@ class ModelReader(LabelReader):
                 for video in named(table.columns, [self.noted.video]).values():
                     table.rename(video, "video")
             columns = self._columns_for(table.columns)
-            self.drop_predictions(table)
-            if columns.label:
-                name_asked_labels(table, columns)
-            else:
-                name_labels_of_model(table, self.classes)
-                label_by_folders(table, folders, self.classes)
+            drop_predicted_rows(table, columns.label)
+            name_asked_labels(table, columns)
+            name_labels_of_model(table, self.classes)
+            label_by_folders(table, folders, self.classes)
             yield table
 
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:

@@ -19,6 +19,7 @@ from cocon.own.labels.reader import LabelReader
 from cocon.own.labels.rows import check_one_label, merge_repeated, spell_alike
 from cocon.own.labels.table import name_asked_labels, name_usual_labels, open_videos
 from cocon.own.tables.columns import EMPTY, Row, read_rows
+from cocon.own.tables.predictions import drop_predicted_rows
 from cocon.own.tables.time_columns import RangeColumns
 from cocon.text.tables import Table
 from cocon.text.terminal import printable
@@ -50,11 +51,9 @@ class TrainingReader(LabelReader):
     def open(self, path: Path, folders: Sequence[Path], also: Sequence[str] = ()) -> Iterator[Table]:
         """Take the labels from the columns that the user has named, or else from the usual ones."""
         with open_videos(path, folders, self.columns, also=also) as table:
-            self.drop_predictions(table)
-            if self.columns.label:
-                name_asked_labels(table, self.columns)
-            else:
-                name_usual_labels(table)
+            drop_predicted_rows(table, self.columns.label)
+            name_asked_labels(table, self.columns)
+            name_usual_labels(table)
             if self.asks_folders:
                 label_by_folders(table, folders)
             yield table

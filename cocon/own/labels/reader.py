@@ -15,7 +15,6 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.datasets.manifest import Video
 from cocon.own.tables.columns import Row
-from cocon.own.tables.predictions import drop_predicted_rows
 from cocon.own.tables.time_columns import RangeColumns
 from cocon.text.tables import Table
 
@@ -37,11 +36,6 @@ class LabelReader(ABC):
         self, path: Path, folders: Sequence[Path], also: Sequence[str] = ()
     ) -> AbstractContextManager[Table]:
         """Open a table as :func:`~cocon.own.labels.table.open_videos` does, and find its "label"."""
-
-    def drop_predictions(self, table: Table) -> None:
-        """Leave out the labels of a model that nobody has corrected; raise DatasetError if these are all."""
-        if not self.columns.label or "label" in self.columns.label:
-            drop_predicted_rows(table)
 
     @abstractmethod
     def read(self, table: Table, keys: Sequence[str]) -> list[Row]:

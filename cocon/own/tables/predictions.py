@@ -7,7 +7,7 @@ video's prediction is written with a seal, the hash of what it says. While that 
 import logging
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 
 from cocon.datasets.label_sets import NONE
@@ -71,13 +71,17 @@ def _is_confirmed(path: Path) -> bool:
     return path.suffix.lower() != ".vtt" and path.read_bytes().endswith((b"\n\n", b"\n\r\n"))
 
 
-def drop_predicted_rows(table: Table) -> None:
+def drop_predicted_rows(table: Table, label_columns: Collection[str] = ()) -> None:
     """Remove the videos that nobody has corrected, or confirmed by emptying a score, and warn of them.
+
+    All stay if the user has named other ``label_columns`` than that of the predictions.
 
     Raises:
         PredictionsError: no other video is left.
         DatasetError: the table has predictions without seals, and may have been corrected only in part.
     """
+    if label_columns and "label" not in label_columns:
+        return
     columns = named(table.columns, ["video", "start", "end", "label", "score", "reason", "true_label", SEAL])
     is_ours = SEAL in columns or ("score" in columns and columns.keys() & {"reason", "true_label"})
     if not (is_ours and columns.keys() >= {"video", "label"}):

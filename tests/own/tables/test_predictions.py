@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from cocon.config.schema import FolderDataset
+from cocon.config.schema import Columns, FolderDataset
 from cocon.errors import DatasetError
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import Results
@@ -126,6 +126,14 @@ def test_of_clips_only_the_corrected_ones_have_labels(
     save_again("clips.csv", "clips.xlsx", rearranged, changed("b.mp4", label="run"))
     found = videos_from(["clips.xlsx"], labels=reader)
     assert [(video.path.name, video.label) for video in found] == [("b.mp4", "run")]
+
+
+def test_a_model_is_scored_on_the_column_of_its_training_beside_predictions() -> None:
+    predict_clips()
+    header, *lines = Path("clips.csv").read_text().splitlines()
+    Path("clips.csv").write_text("\n".join([f"{header},gait", *(f"{line},run" for line in lines)]))
+    reader = ModelReader(classes=("run", "walk"), noted=Columns(label=("gait",)))
+    assert [video.label for video in videos_from(["clips.csv"], labels=reader)] == ["run", "run"]
 
 
 def test_predictions_of_clips_are_no_labels_of_whole_recordings_and_still_list_their_videos() -> None:
