@@ -25,6 +25,7 @@ log = logging.getLogger(__name__)
 #: The name of the column, the property or the comment that has the seal.
 SEAL = "cocon_prediction"
 _TO_CONFIRM = "empty the scores of the videos that you have checked"
+_PROBABILITY = re.compile(r"0([.,]\d+)?|1([.,]0+)?")
 
 _Events = Iterable[Sequence[str | float]]
 _Rows = Sequence[Mapping[str, str]]
@@ -90,7 +91,7 @@ def drop_predicted_rows(table: Table, label_columns: Collection[str] = ()) -> No
     for row in table.peek().values():
         videos[row[columns["video"]]].append({name: row[column] for name, column in columns.items()})
     predicted = {video for video, rows in videos.items() if _fit_their_seals(rows)}
-    lacks_seals = any(all(map(_is_unsealed, rows)) for rows in videos.values())
+    lacks_seals = _lack_seals(videos.values())
     is_untouched = is_noted_as_written(table.path) if lacks_seals else 0 < len(predicted) == len(videos)
     if (is_untouched or lacks_seals) and _is_confirmed(table.path):
         return
@@ -108,9 +109,12 @@ def drop_predicted_rows(table: Table, label_columns: Collection[str] = ()) -> No
         log_once(log, logging.WARNING, table.path.absolute(), f"{printable(warning)}; {_TO_CONFIRM}")
 
 
-def _is_unsealed(row: Mapping[str, str]) -> bool:
-    """Return whether a row has a probability as its score, and no seal."""
-    return not row.get(SEAL) and bool(re.fullmatch(r"[01]([.,]\d+)?", row.get("score", "")))
+def _lack_seals(videos: Collection[_Rows]) -> bool:
+    """Return whether a video has probabilities and no seal. Among a user's grades, 1 is no probability."""
+    scores = [row["score"] for rows in videos for row in rows if row.get("score")]
+    probabilities = [score for score in scores if _PROBABILITY.fullmatch(score)]
+    unsealed = set(probabilities) if 2 * len(probabilities) > len(scores) else set()
+    return any(all(row.get("score") in unsealed and not row.get(SEAL) for row in rows) for rows in videos)
 
 
 def _fit_their_seals(rows: _Rows) -> bool:

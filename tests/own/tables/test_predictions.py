@@ -146,6 +146,7 @@ def test_predictions_of_clips_are_no_labels_of_whole_recordings_and_still_list_t
     assert len(videos_from(["clips.csv"])) == 2
 
 
-def test_a_users_own_scores_and_reasons_are_no_predictions() -> None:
-    Path("mine.csv").write_text("video,label,score,reason\na.mp4,walk,4,steady\nb.mp4,run,2,slow\n")
+@pytest.mark.parametrize("score", ["2", "1", "0", "1.5"])
+def test_a_users_own_scores_and_reasons_are_no_predictions(score: str) -> None:
+    Path("mine.csv").write_text(f"video,label,score,reason\na.mp4,walk,4,steady\nb.mp4,run,{score},slow\n")
     assert [video.label for video in videos_from(["mine.csv"], labels=TrainingReader())] == ["walk", "run"]
