@@ -86,7 +86,7 @@ class ModelReader(LabelReader):
             cells = manifest_cells(written, columns, [*self.classes, *titles])
         else:
             cells = {label: class_in_cell(label, self.classes) or label for label in written}
-        if all(label.isdecimal() and not class_named(label, self.classes) for label in written):
+        if all(label.isdecimal() and not class_named(label, self.classes) for label in written - {""}):
             # The training may have named the numbers of its lists after their folders.
             folder_of = class_folders({row["video"] for _, row in rows}, source.parent)
             numbered = folders_of_labels((row["label"], folder_of[row["video"]]) for _, row in rows)

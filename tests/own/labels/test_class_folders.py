@@ -75,6 +75,11 @@ def test_a_model_reads_numbers_as_its_training_did(classes: list[str], labels: l
     assert [video.label for video in videos_from([TABLE], labels=ModelReader(classes=classes))] == labels
 
 
+def test_a_row_without_a_label_leaves_the_numbers_their_folders() -> None:
+    put(TABLE, "video,label\ngolf/a.mp4,1\ngolf/b.mp4,\nwave/c.mp4,2\n")
+    assert [video.label for video in videos_from([TABLE], labels=MODEL)] == ["golf", "", "wave"]
+
+
 def test_a_model_takes_no_labels_from_other_folders() -> None:
     write_table("video", "{path}")
     assert not any(video.label for video in videos_from([TABLE], labels=ModelReader(classes=["run", "sit"])))
