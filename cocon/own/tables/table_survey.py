@@ -11,7 +11,6 @@ from cocon.own.labels.class_columns import note_on_further_classes
 from cocon.own.labels.doubts import doubtful_labels, notes_on_reading
 from cocon.own.labels.for_training import TrainingReader
 from cocon.registry.forms import CLIPS
-from cocon.text.tables import Table
 
 
 def sign_of_several_labels(settings: FolderDataset) -> str:
@@ -35,16 +34,12 @@ def notes_on_table(settings: FolderDataset, videos: Sequence[Video]) -> Iterator
             require_columns(settings, table)
             select_columns(settings, table)
             rows = table.peek().values()
-        yield from filter(None, [_unread_columns(table), note_on_further_classes(table)])
+        if table.unread:
+            yield f"these columns of {table.path} are not read: {', '.join(table.unread)}"
+        if note := note_on_further_classes(table):
+            yield note
         if settings.is_multi_label and not table.sources:
             written = {row["label"] for row in rows}
     labels = every_label((video.label for video in videos), several=settings.is_multi_label)
     yield from doubtful_labels(labels, multi_label=settings.is_multi_label, written=written)
     yield from notes_on_reading(settings, videos)
-
-
-def _unread_columns(table: Table) -> str:
-    """Return a sentence that lists the unread columns of a table of clips, or "" if there are none."""
-    if not table.unread:
-        return ""
-    return f"these columns of {table.path} are not read: {', '.join(table.unread)}"
