@@ -59,7 +59,9 @@ def find_groups(
     kept = _without_moved(kept, clips, labels, parts)
     in_force = [reading for reading in chosen if any(readings.parts(reading))]
     is_faulty = _are_outdated(kept, clips, parts.values()) or _cost_a_test(kept, clips, certain, labels)
-    if is_faulty or (has_other_key and not _are_stored(in_force, stored)):
+    # Where no readings were noted, the key may be CoCon's own account of the former groups.
+    is_changed = has_other_key and not _are_stored(in_force, stored) if stored else named == ()
+    if is_faulty or is_changed:
         kept = [""] * len(clips)
 
     groups = _Groups(clips, kept, relatives)

@@ -303,6 +303,21 @@ def test_a_sound_split_from_before_the_table_stays() -> None:
     assert by_settings(**OF_TABLE) == by_settings(**OF_TABLE) == rows_of(former)
 
 
+@pytest.mark.parametrize(("key", "groups"), [(["rec#"], 4), ([], 16)])
+def test_sound_groups_from_before_the_table_outlast_the_key_that_names_them(
+    key: list[str], groups: int
+) -> None:
+    clips = planted(NAMINGS[-1], CLASSES[:2], 4, 2)
+    former = [
+        Video(name, f"videos/{name}.mp4", label, f"sit/rec{p}_101", {"1": "test" if p == 2 else "train"})
+        for name, (label, p) in clips.items()
+    ]
+    write_manifest(Path("results/manifest.csv"), former)
+    rows = by_settings(**KNOWN, group_by=key)
+    assert len({group for _, _, group in rows.values()}) == groups
+    assert not key or rows == rows_of(former)
+
+
 def test_the_table_says_what_every_file_is_and_needs_no_cache(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in planted("{label}/{label}_s{p}", CLASSES[:2], 4, 1):
         film(Path(f"videos/{name}.mp4"), name)
