@@ -48,7 +48,7 @@ def completed(
         return videos if has_test and PROJECT not in columns else _in_rounds(settings, videos, with_group)
 
     clips = _with_roles_of_folders(_as_clips(videos, with_group), left_out=with_role)
-    if is_split_by_folders(clips):
+    if is_split_by_folders(clip.role for clip in clips):
         return in_given_split(clips)
     is_labelled = sum(bool(video.label) for video in videos) >= NEARLY_ALL * len(videos)
     if "split" not in columns or (settings.auto_split and is_labelled):

@@ -1,6 +1,6 @@
 """Finds the clips below a folder, with the classes, groups and roles that their paths give them."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
@@ -62,9 +62,10 @@ def clips_below(folder: Path, *, left_out: list[Path] | None = None) -> list[Pur
     return [PurePosixPath(name) for name in sorted(names, key=natural_key)]
 
 
-def is_split_by_folders(clips: Sequence[Clip]) -> bool:
+def is_split_by_folders(roles: Iterable[str | None]) -> bool:
     """Return whether the roles that some clips have from their folders leave none to choose."""
-    return all(clip.role is not None for clip in clips) or any(clip.role == TEST for clip in clips)
+    distinct = set(roles)
+    return TEST in distinct or None not in distinct
 
 
 def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:

@@ -398,9 +398,7 @@ class _Merge:
 
         several = bool(self._of_label_sets)
         labelled = sum(bool(clip.cells["label"]) for clip in clips)
-        if is_split_by_folders(
-            [Clip(one.video, role=clip.place.role) for one, clip in zip(listed_clips, clips, strict=True)]
-        ):
+        if is_split_by_folders(clip.place.role for clip in clips):
             videos = in_given_split(listed_clips)
         elif self._has_one_split and (has_test or any(classes) or labelled >= NEARLY_ALL * len(clips)):
             videos = split_clips(self._settings, listed_clips, several=several)

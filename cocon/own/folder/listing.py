@@ -95,7 +95,7 @@ def _from_folders(settings: FolderDataset) -> list[Video]:
     """List a data set that has no table."""
     left_out: list[Path] = []
     clips = clips_in_folder(settings.videos, left_out=left_out)
-    is_split = is_split_by_folders(clips)
+    is_split = is_split_by_folders(clip.role for clip in clips)
     if settings.folds and is_split:
         raise DatasetError(
             f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",

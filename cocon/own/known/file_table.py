@@ -45,9 +45,8 @@ def with_last_run(settings: FolderDataset, clips: Sequence[Clip]) -> list[Clip]:
         if row := rows.get(video.path):
             former_id = whole_id(video) if row.file.video == name else os.path.splitext(row.file.video)[0]
             role = row.split if row.split in (TRAIN, TEST, UNUSED) else None
-            return Former(
-                former_id, row.group if row.grouped_by else "", role, bool(row.label), row.grouped_by
-            )
+            group = row.group if row.grouped_by else ""
+            return Former(former_id, group, role, bool(row.label), row.grouped_by)
         file = in_ledger.get(video.path)
         if use := known.missing.get(name) or (file and file.use):
             former_id = file.id if file else whole_id(video)
@@ -100,6 +99,6 @@ def _files_of(video: Video) -> Sequence[Path]:
 
 
 def _role(video: Video, split: str, listing: Listing) -> str:
-    """Return the role of a row. That of a recording may be open, or differ from that in the user's table."""
+    """Return the role of a row, or that it is set aside."""
     role = video.splits[split]
     return _SET_ASIDE if role != TEST and whole_id(video) in listing.set_aside else role

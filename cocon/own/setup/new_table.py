@@ -64,7 +64,7 @@ def write_table_of_given(section: FolderDataset, given: Sequence[Video]) -> list
         clips.append(Clip(own, has_group, subfolder, role, former))
     several = bool(section.columns.separator)
     videos = (
-        in_given_split(clips) if is_split_by_folders(clips) else split_clips(section, clips, several=several)
+        in_given_split(clips) if is_split_by_folders(roles) else split_clips(section, clips, several=several)
     )
     _write(section, folder, videos)
     return videos

@@ -91,13 +91,10 @@ def rows_of(recordings: Iterable[Recording]) -> list[Video]:
 def with_joined_groups(settings: FolderDataset, recordings: Mapping[str, Recording]) -> dict[str, Recording]:
     """Give one group to the rows of all recordings that belong together, so that no fold divides them."""
     videos = rows_of(recordings.values())
+    clips = [_as_clip(recording) for recording in recordings.values()]
     has_test = any(TEST in row.splits.values() for row in videos)  # then nothing is guessed
-    guessed = {}
-    if not has_test:
-        clips = [_as_clip(recording) for recording in recordings.values()]
-        guessed = {
-            video.id: video for video in group_clips(settings, with_last_run(settings, clips), several=True)
-        }
+    grouped = [] if has_test else group_clips(settings, with_last_run(settings, clips), several=True)
+    guessed = {video.id: video for video in grouped}
 
     def with_guess(row: Video) -> Video:
         guess = guessed.get(row.id) if row.group == row.id else None
@@ -108,10 +105,8 @@ def with_joined_groups(settings: FolderDataset, recordings: Mapping[str, Recordi
     new_groups = {video.group: group for video, group in zip(videos, groups, strict=True)}
     joined = {}
     for name, recording in recordings.items():
-        rows = [
-            replace(row, group=new_groups[row.group])
-            for row in map(with_guess, recording.rows or [recording.video])
-        ]
+        rows = list(map(with_guess, recording.rows or [recording.video]))
+        rows = [replace(row, group=new_groups[row.group]) for row in rows]
         joined[name] = replace(recording, rows=rows) if recording.rows else replace(recording, video=rows[0])
     return joined
 
