@@ -72,7 +72,7 @@ def readings(text: str) -> list[str]:
     for name in names:
         if not re.fullmatch(READING, name):
             forms = "letters and # as in subject#, word1, folder1, subfolder, beginning, same_take"
-            raise argparse.ArgumentTypeError(f"'{name}' is none of: {forms}")
+            raise argparse.ArgumentTypeError(f"'{name}' is none of: {forms}; for a column, call it 'group'")
     return names
 
 

@@ -24,6 +24,7 @@ from cocon.own.commands.run_moved import folder_in, point_to, project_of
 from cocon.own.folder.known_clips import known_clips_file
 from cocon.own.setup.new_project import start_project, targets_of
 from cocon.own.split.account import readings_to_keep
+from cocon.own.split.names import SUBFOLDER
 from cocon.registry.forms import all_forms, code_or
 from cocon.registry.published_models import view_name
 from cocon.text.terminal import say
@@ -86,7 +87,8 @@ def describe_folder(
         if not is_begun and models is not None and tuple(models) != config.datasets[name].published_models:
             keys["published_models"] = list(models)
         section = _chosen_section(name, config, choices)
-        if section.group_by is None and (readings := readings_to_keep(listing_of(section).rows)):
+        readings = readings_to_keep(listing_of(section).rows)
+        if section.group_by != () and not {*readings} <= {*(section.group_by or ()), SUBFOLDER}:
             keys["group_by"] = readings
         _keep(settings, name, keys)
         forget_draft(settings)

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.manifest import TEST, Video
+from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, videos_below
@@ -71,7 +71,8 @@ def is_split_by_folders(roles: Iterable[str | None]) -> bool:
 def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
     """Return a line about the videos in a data set's folder that its table lacks, or "" if none do."""
     # A video that was added without a row has its own path as its origin.
-    if settings.table and (added := sum(video.origin == str(video.path) for video in listed)):
+    used = (video for video in listed if TRAIN in video.splits.values())
+    if settings.table and (added := sum(video.origin == str(video.path) for video in used)):
         return f"{settings.table} lacks {added:,} videos of {settings.videos}: they are used without labels"
     present = {path.resolve() for path in videos_below(settings.videos)}
     listed_paths = {video.path for video in listed}

@@ -20,17 +20,24 @@ def groups_in_words(videos: Sequence[Video]) -> str:
     if not guessed:
         return ""
     sizes = Counter(group for group, _ in {(video.group, whole_id(video)) for video in guessed})
-    advice = "If a person is in several groups, give --group-by or a column 'group'."
-    if max(sizes.values()) == 1:
-        return f"Every file is a group of its own. {advice}"
     readings = _readings(guessed)
-    joined = [video for video in guessed if sizes[video.group] > 1]
-    example = max(joined, key=lambda video: (len(video.grouped_by), video.id != video.group))
-    what = ", or ".join([*map(reading_in_words, readings), "what they show"])
-    return (
-        f"The files of a group share {what}: {whole_id(example)} is in '{example.group}', one of "
-        f"{counted(len(sizes), 'group')}. {advice}"
-    )
+    line = "Every file is a group of its own"
+    if joined := [video for video in guessed if sizes[video.group] > 1]:
+        example = max(
+            joined, key=lambda video: (bool(video.label), len(video.grouped_by), video.id != video.group)
+        )
+        shared = " or ".join(map(reading_in_words, readings)) or "a scene or their footage"
+        place = f"{whole_id(example)} is in '{example.group}', one of {len(sizes):,}"
+        line = f"Files that share {shared} are one group: {place}"
+    names = _names(guessed)
+    for reading in (reading for reading, rank in names.readings().items() if rank == Rank.INDIVIDUAL):
+        pairs = {
+            (part, video.group) for part, video in zip(names.parts(reading), guessed, strict=True) if part
+        }
+        if 1 < len(dict(pairs)) < len(pairs) and reading not in readings:
+            risk = f"One {reading[:-1]} may be both trained on and tested"
+            return f"{line}. {risk}; --group-by '{reading}' prevents that."
+    return f"{line}. --group-by or a column 'group' changes that."
 
 
 def readings_to_keep(videos: Sequence[Video]) -> list[str]:
@@ -41,7 +48,7 @@ def readings_to_keep(videos: Sequence[Video]) -> list[str]:
     readings = _readings(videos)
     if not set(readings) - {SUBFOLDER}:
         return []
-    ranks = Names(list(map(whole_id, videos)), {video.label for video in videos}).readings()
+    ranks = _names(videos).readings()
     return readings if any(ranks.get(reading, Rank.COUNTER) < Rank.COUNTER for reading in readings) else []
 
 
@@ -63,6 +70,10 @@ def refuse_without_test(settings: FolderDataset, videos: Sequence[Video]) -> Non
         "correct the folders, remove the copies, or name the groups in a column 'group'; to train without a "
         "test, give --table a table whose column 'split' says 'train'",
     )
+
+
+def _names(videos: Sequence[Video]) -> Names:
+    return Names(list(map(whole_id, videos)), {video.label for video in videos})
 
 
 def _readings(videos: Sequence[Video]) -> list[str]:

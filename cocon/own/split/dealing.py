@@ -4,6 +4,7 @@ import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from enum import IntEnum
+from itertools import combinations
 from typing import TypeVar
 
 import numpy as np
@@ -17,6 +18,8 @@ FEWEST = 0.1
 _MOST = 0.4
 #: A class with a smaller test share takes further groups, even if that brings others beyond their quarter.
 _SHORT = 0.2
+#: Among so few groups one wrong choice can cost a class its quarter, so all small choices are tried.
+_FEW_GROUPS = 12
 #: Stands for all labelled clips together, where a clip may have several labels.
 _ALL = ""
 
@@ -38,15 +41,13 @@ def grades(labels: Sequence[Labels], is_tested: Iterable[bool]) -> dict[str, Gra
     """Return the grade of each class, given the labels of each clip and whether it is tested."""
     sizes = _counted(labels)
     tested = _counted(own for own, is_test in zip(labels, is_tested, strict=True) if is_test)
-    graded = {}
-    for label, size in sizes.items():
-        if not 0 < 2 * tested[label] <= size:
-            graded[label] = Grade.LOPSIDED
-        elif FEWEST * size <= tested[label] <= max(1, _MOST * size):
-            graded[label] = Grade.FAIR
-        else:
-            graded[label] = Grade.UNEVEN
-    return graded
+    return {label: _grade(tested[label], size) for label, size in sizes.items()}
+
+
+def _grade(tested: int, size: int) -> Grade:
+    if not 0 < 2 * tested <= size:
+        return Grade.LOPSIDED
+    return Grade.FAIR if FEWEST * size <= tested <= max(1, _MOST * size) else Grade.UNEVEN
 
 
 def lopsided(labels: Sequence[Labels], is_tested: Iterable[bool]) -> set[str]:
@@ -70,6 +71,7 @@ def groups_to_test(
         colours_ND: the colour histogram of each clip, with which the test shares the fewest scenes with the
             training. If a class would fare worse for that, the colours are not used.
     """
+    sizes = _counted(labels)
     members = defaultdict(list)
     for clip, group in enumerate(groups):
         if labels[clip]:
@@ -85,9 +87,19 @@ def groups_to_test(
         deals.insert(0, _deal([clusters, singles], labels, decided))
 
     def merit(tested: Collection[int]) -> int:
-        return sum(grades(labels, (clip in tested for clip in range(len(labels)))).values())
+        counts = _counted(labels[clip] for clip in tested)
+        unlearned = sum(counts[label] == size for label, size in sizes.items())
+        return sum(
+            _grade(counts[label], size) for label, size in sizes.items()
+        ) - unlearned * Grade.FAIR * len(sizes)
 
-    return {groups[clip] for clip in max(deals, key=merit)}
+    best = max(deals, key=merit)
+    undecided = [clips for group, clips in members.items() if group not in (sides or {})]
+    if len(undecided) <= _FEW_GROUPS and merit(best) < Grade.FAIR * len(sizes):
+        tested = {clip for clip, is_tested in decided.items() if is_tested}
+        choices = (choice for count in (1, 2, 3) for choice in combinations(reversed(undecided), count))
+        best = max([best, *(tested.union(*choice) for choice in choices)], key=merit)
+    return {groups[clip] for clip in best}
 
 
 def _deal(

@@ -53,7 +53,7 @@ def find_groups(
     readings = Readings(list(map(_path_to_read, clips)), [clip.subfolder for clip in clips], labels)
     relatives = list(_relatives([clip.video for clip in clips], contents))
     certain = _Groups(clips, [""] * len(clips), relatives).first
-    chosen = readings.choose(certain, stored) if named is None else readings.completed(named, certain)
+    chosen = readings.choose(certain, stored) if named is None else readings.completed(named, certain, stored)
     counters = [reading for reading, rank in readings.ranks.items() if rank == Rank.COUNTER]
     parts = {reading: readings.parts(reading) for reading in chosen if reading not in counters}
     kept = _without_moved(kept, clips, labels, parts)
@@ -229,10 +229,14 @@ class _Groups(Sets):
         ]
 
     def _shared_parts(self, members: Sequence[int]) -> list[str]:
-        """Return the subfolders of some clips and the parts that several have, the most frequent first."""
+        """Return the parts of some clips' paths that can name their group, the most frequent first."""
         counts = Counter((reading, parts[clip]) for reading, parts in self._parts.items() for clip in members)
         found = counts.most_common()
-        return [part for (reading, part), count in found if part and (count > 1 or reading == SUBFOLDER)]
+        return [
+            part
+            for (reading, part), count in found
+            if part and (count > 1 or reading == SUBFOLDER or "#" in reading)
+        ]
 
     def _grouped_by(self, position: int) -> tuple[str, ...]:
         clip = self._clips[position]

@@ -33,6 +33,8 @@ _DATE = re.compile(
 )
 #: HMDB51 names a clip after its film, its class and some tags: Crash_stand_f_cm_np1_ri_bad_12.
 _FILM = re.compile(r"(.+)_[^_]+_[a-z]_[cn]m_np\d+_[a-z]+_[a-z]+_\d+")
+_CAPITAL = re.compile(r"(?<=[a-z]{2})(?=[A-Z][a-z]{2})")
+_OF_TIME = re.compile(r"\d{8}|(day|week|session)\d+")
 _NUMBERED = re.compile(r"([^\W\d_]+)(\d+)")
 #: The most words that the name of a class is looked for in.
 _LONGEST_CLASS = 5
@@ -54,7 +56,7 @@ class _Name(NamedTuple):
 
     Attributes:
         folders: its folders.
-        words: the words of the file's name.
+        words: the words of the file's name, after those of its folder if it only has a number.
         numbered: the words such as ``subject03`` in both, by their letters.
         take: the path with its classes, which all cameras and copies of a take share.
     """
@@ -76,7 +78,7 @@ class Names:
     def __init__(self, paths: Sequence[str], classes: Collection[str]) -> None:
         spelt = {"".join(_words(name.casefold())) for name in classes}
         self._classes = {name for name in spelt if not name.isdecimal()}
-        self._names = [self._parsed(path.casefold()) for path in paths]
+        self._names = list(map(self._parsed, paths))
         self.has_films = any(_FILM.fullmatch(path.casefold()) for path in paths)
 
     def readings(self) -> dict[str, Rank]:
@@ -118,17 +120,20 @@ class Names:
         return [name.folders[-level] if len(name.folders) >= level else "" for name in self._names]
 
     def _parsed(self, path: str) -> _Name:
-        *folders, stem = path.split("/")
+        *folders, stem = _CAPITAL.sub(" ", path).casefold().split("/")
         stem = _COPY.sub("", stem)
         film = _FILM.fullmatch(stem)
         words = [film[1]] if film else self._telling(stem)
         in_folders = [self._telling(folder) for folder in folders]
+        is_named = not all(_is_counter(word) or word in _COUNTING for word in words)
         numbered: dict[str, str] = {}
         for word in (word for part in (*in_folders, words) for word in part):
             if match := _NUMBERED.fullmatch(word):
                 numbered.setdefault(match[1], word)
         filmed = ["_".join(self._telling(part, keep_classes=True)) for part in (*folders, stem)]
         take = "/".join(filter(None, filmed)) if (words or is_camera(stem)) and not film else ""
+        if in_folders and not is_named:  # as in anna_session1/video.mp4
+            words = [*in_folders[-1], *words]
         return _Name(["_".join(part) for part in in_folders], words, numbered, take)
 
     def _telling(self, name: str, *, keep_classes: bool = False) -> list[str]:
@@ -157,6 +162,11 @@ def is_camera(name: str) -> bool:
     return bool(words) and all(map(_CAMERA.fullmatch, words))
 
 
+def is_time(name: str) -> bool:
+    """Return whether a name, such as ``2024-03-01`` or ``Day 2``, only says when a take was filmed."""
+    return bool(_OF_TIME.fullmatch("".join(_words(name.casefold()))))
+
+
 def key_of(part: str) -> str:
     """Return what the spellings of a part share: ``Subject03`` is ``subject3``."""
     return without_padding(part.casefold())
@@ -183,20 +193,25 @@ def _is_counter(word: str) -> bool:
 
 
 def _beginning(words: list[str]) -> list[str]:
-    """Return the words before a name's last counter, as in ``rec1_003``, ``rec1-part2`` and ``rec1_b``."""
+    """Return the words without a last counter, as in ``rec1_003``, ``rec1_b`` and ``anna2``."""
     is_lettered = len(words) > 1 and len(words[-1]) == 1 and words[-2][-1].isdecimal()
-    return words[:-1] if words and (is_lettered or _is_counter(words[-1])) else words
+    if not words or is_lettered or _is_counter(words[-1]):
+        return words[:-1]
+    match = _NUMBERED.fullmatch(words[0])
+    return [match[1]] if len(words) == 1 and match and len(match[1]) > 1 else words
 
 
 def reading_in_words(reading: str) -> str:
     """Return what the files of a group share under a reading, with its name."""
     if reading.endswith("#"):
         return f"the number after '{reading[:-1]}' ({reading})"
+    kind = reading.rstrip(string.digits)
+    number = reading.removeprefix(kind)
     words = {
         SUBFOLDER: "the folder below their class",
         _BEGINNING: "the beginning of their names",
         SAME_TAKE: "their path but for the camera",
-        "word": "a word of their names",
-        "folder": "a folder",
+        "word": f"word {number} of their names",
+        "folder": "their folder" if number == "1" else f"the folder {number} levels up",
     }
-    return f"{words[reading.rstrip(string.digits)]} ({reading})"
+    return f"{words[kind]} ({reading})"

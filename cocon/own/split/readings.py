@@ -11,7 +11,7 @@ from itertools import compress
 from cocon.errors import DatasetError
 from cocon.own.split.dealing import FEWEST, TEST_ONE_IN, Grade, grades, groups_to_test
 from cocon.own.split.links import connected
-from cocon.own.split.names import SUBFOLDER, Names, Rank, is_camera, key_of
+from cocon.own.split.names import SUBFOLDER, Names, Rank, is_camera, is_time, key_of
 from cocon.own.split.scenes import Labels
 from cocon.text.words import listed
 
@@ -95,7 +95,8 @@ class Readings:
             for folder, path in zip(subfolders, paths, strict=True)
         ]
         self.test = QuarterTest(labels)
-        self.ranks = {SUBFOLDER: Rank.INDIVIDUAL} | self._names.readings()
+        are_times = all(map(is_time, set(self._subfolders) - {""}))
+        self.ranks = {SUBFOLDER: Rank.OTHER if are_times else Rank.INDIVIDUAL} | self._names.readings()
 
     def parts(self, reading: str) -> list[str]:
         """Return the part that a reading takes from each path, or ""."""
@@ -103,14 +104,25 @@ class Readings:
             return self._subfolders
         return self.test.without_classes(self._names.parts(reading))
 
-    def completed(self, named: Sequence[str], groups: Sequence[Hashable]) -> list[str]:
-        """Return the readings that the settings name, and the subfolders unless those exclude them."""
-        if SUBFOLDER in named or not any(self._subfolders):
-            return list(named)
+    def completed(
+        self, named: Sequence[str], groups: Sequence[Hashable], trusted: Collection[str]
+    ) -> list[str]:
+        """Return the readings that the settings name, and the subfolders unless those exclude them.
+
+        If they find nothing in some paths, further ones are chosen; see :meth:`choose`.
+        """
+        readings = list(named)
         together = alone = joined_by(groups, self._subfolders)
         for reading in named:
             together = joined_by(together, self.parts(reading))
-        return [SUBFOLDER, *named] if self.test.passes(alone, together) else list(named)
+        if SUBFOLDER not in named and any(self._subfolders) and self.test.passes(alone, together):
+            readings.insert(0, SUBFOLDER)
+        for reading in readings:
+            groups = joined_by(groups, self.parts(reading))
+        found = zip(self._paths, *map(self.parts, readings), strict=True)
+        if named and any(path and not any(parts) for path, *parts in found):
+            readings += [reading for reading in self.choose(groups, trusted) if reading != SUBFOLDER]
+        return readings
 
     def choose(self, groups: Sequence[Hashable], trusted: Collection[str]) -> list[str]:
         """Return all readings, other than counters, that join something and pass the test together.
@@ -131,21 +143,24 @@ class Readings:
                 candidates.append(
                     (rank, reading != SUBFOLDER, reading not in trusted, len(set(alone)), reading)
                 )
-        chosen: list[str] = []
+        groups_before: dict[str, Sequence[Hashable]] = {}  # by each chosen reading
         for rank, *_, reading in sorted(candidates, key=lambda candidate: candidate[:-1]):
-            together = joined_by(groups, self.parts(reading))
-            if chosen and len(set(together)) == len(set(groups)):
+            parts = self.parts(reading)
+            together = joined_by(groups, parts)
+            if groups_before and len(set(together)) == len(set(groups)):
                 continue
-            if not chosen or self.test.passes(groups, together):
-                chosen.append(reading)
+            if not groups_before or self.test.passes(groups, together):
+                groups_before[reading] = groups
                 groups = together
-            elif self.ranks[chosen[0]] == rank:
-                raise self._question([chosen[0], reading])
-        return chosen
+                continue
+            for rival, without in groups_before.items():
+                if self.ranks[rival] == rank and self.test.passes(without, joined_by(without, parts)):
+                    raise self._question([rival, reading])
+        return list(groups_before)
 
     def _may_be_group(self, reading: str) -> bool:
         """Without labels, ``walk_001`` differs from ``rec1_001`` only by its lack of a number."""
-        if self.test.has_classes or self._names.has_films:
+        if self.test.has_classes or self._names.has_films or reading == SUBFOLDER:
             return True
         parts = list(filter(None, self._names.parts(reading)))
         return 2 * sum(any(map(str.isdecimal, part)) for part in parts) > len(parts)

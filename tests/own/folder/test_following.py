@@ -366,7 +366,7 @@ def test_empty_files_are_no_copies_of_an_empty_test_file() -> None:
     tested = next(name for name in before if before[name][1] == "test")
     (VIDEOS / f"{tested}.mp4").write_bytes(b"")
     for number in range(4):
-        (VIDEOS / f"run/empty{number}.mp4").touch()
+        (VIDEOS / f"run/{number}empty.mp4").touch()
     assert Counter(row[1] for name, row in run().items() if "empty" in name) == {"train": 3, "test": 1}
 
 

@@ -40,6 +40,8 @@ NAMINGS = (
     "{label}/cam{t}/{p}",
     "{label}/{label}-{p:02}-cam{t}",
     "{label}/2024-03-{p:02}_10-{c}{t}-00",
+    "{label}/{label}_{name}{t}",
+    "{label}/day{t}/mouse{p}",
     "{label}/rec{p}_{c}{t:02}",
 )
 KNOWN = {"known_files": Path("results/known_files.json")}
@@ -244,9 +246,50 @@ def test_the_run_says_what_the_group_is_and_keeps_it() -> None:
     videos = list_videos(dataset())
     assert readings_to_keep(videos) == ["subject#"]
     assert groups_in_words(videos).startswith(
-        "The files of a group share the number after 'subject' (subject#), or what they show: "
-        "sit/sit_subject01_take1 is in 'subject01', one of 4 groups."
+        "Files that share the number after 'subject' (subject#) are one group: sit/sit_subject01_take1 is in "
+        "'subject01', one of 4."
     )
+
+
+def test_the_run_names_the_persons_that_are_too_few_to_be_groups() -> None:
+    planted(NAMINGS[0], CLASSES[:2], 2, 4)
+    assert "One subject may be both trained on and tested; --group-by" in groups_in_words(
+        list_videos(dataset())
+    )
+
+
+def test_few_and_uneven_persons_are_kept_whole_if_any_choice_leaves_the_quarters() -> None:
+    counts = {"walk": (4, 1, 2, 1), "run": (6, 2, 3, 1), "jump": (5, 6, 4, 6)}
+    clips = {
+        f"{label}/mouse{p}_{t}": (label, p)
+        for label in counts
+        for p in range(4)
+        for t in range(counts[label][p])
+    }
+    write({name: label for name, (label, _) in clips.items()})
+    rows = by_settings()
+    assert not divided(rows, clips)
+    assert_quarters(rows)
+
+
+@pytest.mark.parametrize("naming", ["{label}/{name}_session{t}/video", "{label}/2024-03-0{t}/{name}"])
+def test_a_person_beside_a_day_in_the_folders_is_a_question(naming: str) -> None:
+    clips = planted(naming, CLASSES[:2], 4, 4)
+    with refusal(" (anna, ben, "):
+        by_settings()
+    assert not divided(by_settings(group_by=["word1"]), clips)
+
+
+def test_names_that_the_key_does_not_read_are_guessed() -> None:
+    clips = planted(NAMINGS[0], CLASSES[:2], 4, 2)
+    by_settings(**KNOWN, group_by=["subject#"])
+    clips |= {
+        name: (label, 10 + p)
+        for name, (label, p) in planted("{label}/Mouse{p}Take{t}", CLASSES[:2], 4, 3).items()
+    }
+    rows = by_settings(**KNOWN, group_by=["subject#"])
+    assert not divided(rows, clips)
+    assert len({group for _, _, group in rows.values()}) == 8
 
 
 @pytest.mark.parametrize("enter", [by_folder, ENTRANCES["described"], ENTRANCES["several labels"]])
@@ -357,7 +400,7 @@ def test_groups_that_leave_nothing_to_test_stop_the_run() -> None:
     with refusal("no clip can be tested"):
         refuse_without_test(dataset(**OF_TABLE), list_videos(dataset(**OF_TABLE)))
     lines = [f"{video.id}.mp4,{video.label},train,{video.group}" for video in list_videos(dataset())]
-    put(Path("labels.csv"), "\n".join(["video,label,split,group", *lines]))
+    put(Path("labels.csv"), "\n".join(["video,label,split,note", *lines]))
     refuse_without_test(dataset(**OF_TABLE), list_videos(dataset(**OF_TABLE)))
 
 
