@@ -72,10 +72,9 @@ def find_groups(
     if not are_recordings and groups.has_open_ones():
         for a, b in _scenes(groups, contents.scene_pairs(), readings.test):
             groups.join(a, b)
+    may_count = named is None and set(chosen) <= {SAME_TAKE}
     for reading in counters if groups.has_open_ones() else ():
-        joined = joined_by(groups.first, readings.parts(reading))
-        may_guess = named is None and set(chosen) <= {SAME_TAKE} and len(set(joined)) < len(groups.members)
-        if reading in chosen or (may_guess and not readings.test.spoiled(groups.first, joined)):
+        if reading in chosen or (may_count and readings.may_number_persons(reading, groups.first)):
             groups.join_by(reading, readings.parts(reading))
     return groups.videos()
 

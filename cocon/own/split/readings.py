@@ -158,6 +158,16 @@ class Readings:
                     raise self._question([rival, reading])
         return list(groups_before)
 
+    def may_number_persons(self, counter: str, groups: Sequence[Hashable]) -> bool:
+        """Return whether a running number joins some groups, spoils no class, and agrees with them.
+
+        Numbers that run across the scenes would chain these into a few groups.
+        """
+        parts = self.parts(counter)
+        joined = joined_by(groups, parts)
+        agrees = len(set(parts)) <= 2 * len(set(joined))
+        return len(set(joined)) < len(set(groups)) and agrees and not self.test.spoiled(groups, joined)
+
     def _may_be_group(self, reading: str) -> bool:
         """Without labels, ``walk_001`` differs from ``rec1_001`` only by its lack of a number."""
         if self.test.has_classes or self._names.has_films or reading == SUBFOLDER:

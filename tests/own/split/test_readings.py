@@ -224,6 +224,12 @@ def test_a_corrected_label_does_not_make_its_class_a_group(word: str) -> None:
     }
 
 
+def test_running_numbers_do_not_chain_the_scenes() -> None:
+    for (room, label), number in product(enumerate(CLASSES[:2]), range(24)):
+        film(Path(f"videos/{label}/{number}.mp4"), f"{label}{number}", room=1 + 4 * room + number // 6)
+    assert len({group for _, _, group in by_settings().values()}) == 8
+
+
 def test_two_readings_that_exclude_each_other_are_a_question() -> None:
     clips = planted("{label}/{name}_room{t}", CLASSES[:2], 4, 4)
     with refusal("room# (room1, room2, room3 and 1 more) or word1 (anna, ", hint="--group-by 'word1'"):
