@@ -98,10 +98,13 @@ def test_a_measurement_replaces_the_typical_cost_of_its_jobs_alone() -> None:
     assert {name for name in before if before[name] != after[name]} == {"extract flow", "stage1 rgb"}
 
 
-def test_several_processes_share_the_clips_of_a_training() -> None:
+def test_several_processes_share_the_clips_of_a_training(monkeypatch: pytest.MonkeyPatch) -> None:
     several = {"pretrain_stage2": {"nodes": 2, "gpus": 4, "threads": 8}}
     settings = config_with(jobs=several)
+    on_small_cards = jobs(plan(settings, gpus=8))["stage2 cocon"]
+    monkeypatch.setattr("cocon.planning.typical.GPU_KEPT_MB", 100_000)
     stage2 = jobs(plan(settings, gpus=8))["stage2 cocon"]
+    assert on_small_cards.seconds > stage2.seconds, "they repeat the passes that do not fit"
     assert (stage2.gpus, stage2.threads) == (8, 16)
     assert stage2.seconds == pytest.approx(3 * 60 * (720 + 80 / 3) / 8)
     with pytest.raises(ConfigError, match="stage2 cocon needs 8 GPUs, and there are 4"):
@@ -213,8 +216,11 @@ def test_before_the_lists_are_there_a_public_data_set_has_its_published_numbers(
         roles_of("mine", config_with(mine={"table": tmp_path / "none.csv"}).datasets["mine"])
 
 
-def test_steps_of_the_optimiser_are_whole_epochs_of_the_videos_there_are() -> None:
+def test_steps_of_the_optimiser_are_whole_epochs_of_the_videos_there_are(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """720 of 800 videos are trained on: 45 batches of 16, and 5 of 8 processes."""
+    monkeypatch.setattr("cocon.planning.typical.GPU_KEPT_MB", 100_000)
     steps = {"stage1": {"steps": 1000, "batch_size": 16}, "stage2": {"steps": 500, "accumulate": 2}}
     evaluation = {
         "pretrainings": ["cocon", "cmc"],
