@@ -61,13 +61,14 @@ def test_the_manual_has_every_key_and_its_value() -> None:
     text = re.sub(r",\n +#", ",", default_file())  # lists of names in one line
     text = re.sub(r"(?: {}.*)?(\n +)# as in (\S+): (.*)", r"\1as in: {\2: '\3'}", text)
     write_out(document := yaml.safe_load(text), "", {})
+    document["datasets"]["folder"]["known_files"] = "results/folder/known_files.json"  # what null stands for
     assert flat(document) == flat(keys_of(load(default_file())))
 
 
 def test_its_values_are_the_defaults_but_for_what_must_be_given() -> None:
     config = load(default_file())
     assert set(config.datasets) == {"demo", "ucf101", "hmdb51", "kinetics400", "folder"}
-    required = {"kind", "recipe", "shards", "videos", "lists"}
+    required = {"kind", "recipe", "shards", "videos", "lists", "known_files"}
     expected = Config(
         datasets={name: dataset.model_dump(include=required) for name, dataset in config.datasets.items()},
         recipes={"my_recipe": {"network": {"views": {"rgb": {}}}}},

@@ -192,7 +192,7 @@ def test_folders_may_be_the_classes(check: Check) -> None:
     check("--no-decode")
     expected = rows()
     configure(", table: table.csv", "")
-    assert "run         2       2         1         1" in check("--no-decode")
+    assert "5 videos; 2 folders are classes" in check("--no-decode")
     assert rows() == expected
 
 

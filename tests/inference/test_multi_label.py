@@ -42,10 +42,10 @@ SETTINGS = {
 @pytest.fixture(scope="module")
 def fitted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[cocon.VideoClassifier]:
     folder = tmp_path_factory.mktemp("several")
-    rows = ["video,label"]
+    rows = ["video,label,group"]  # the clips of one colour would pass for a scene
     for number in range(24):
         write_video(folder / "videos" / f"{number}.mp4", [number % 3] * 10, number)
-        rows.append(f"{number}.mp4,{CELLS[number % 3]}")
+        rows.append(f"{number}.mp4,{CELLS[number % 3]},{number}")
     (folder / "labels.csv").write_text("\n".join(rows))
     with cocon.VideoClassifier(folder / "run", published_models=[], settings=SETTINGS, n_jobs=1) as model:
         yield model.fit(folder / "videos", table=folder / "labels.csv")

@@ -101,6 +101,8 @@ def _from_folders(settings: FolderDataset) -> list[Video]:
             f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",
             "leave out the folds, or write a table",
         )
+    classes = {clip.video.label for clip in clips} - {""}
+    log.info("%s: %s videos; %d folders are classes", settings.videos, f"{len(clips):,}", len(classes))
     if left_out:
         report(log, printable(left_out_in_words(left_out)))
     rows = [(str(clip.video.path), {"label": clip.video.label}) for clip in clips]

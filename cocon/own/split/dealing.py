@@ -141,6 +141,7 @@ def _deal(
     in_all = {_ALL: wanted[_ALL]} if _ALL in sizes else {}
     any_test = dict.fromkeys(sizes, 1)
     if in_all:  # the frequent labels would fill the test
+        exact = {label: min(wanted[label], fair[label]) for label in sizes}
         take(offers[0], any_test, any_test | in_all)
         take(offers[0], any_test, exact | in_all)
     for candidates in offers:

@@ -8,7 +8,7 @@ from functools import cache
 
 import numpy as np
 
-from cocon.config.schema import Config, Dataset
+from cocon.config.schema import Config, Dataset, FolderDataset
 from cocon.datasets.frame_folders import review_numbering
 from cocon.datasets.known.files import KnownFiles
 from cocon.datasets.known.ledger import knows_its_files, read_known_files
@@ -36,17 +36,21 @@ class OwnLists(VideoLists):
 
     Attributes:
         comparisons: for each listed data set that has noted its files, how these have changed since then.
+        listed: the settings of each folder that the plan has needed a list of.
     """
 
     def __init__(self, config: Config, look: bool = True) -> None:
         super().__init__(config, look)
         self.comparisons: dict[str, Comparison] = {}
+        self.listed: dict[str, FolderDataset] = {}
         self._relatives = cache(self._find_relatives)
 
     def _review(self, dataset: str, listing: Listing) -> None:
         settings = self.config.datasets[dataset]
         self._compare(dataset, listing)
         super()._review(dataset, listing)
+        if isinstance(settings, FolderDataset):
+            self.listed[dataset] = settings
         if line := groups_in_words(listing.rows):
             report(log, printable(line))
         for view, files in listing.second_videos.items():

@@ -37,6 +37,8 @@ class OwnFolders(Follower):
 
     def __init__(self, workflow: Any, project: Project, reruns: Reruns, locks: RunLocks) -> None:
         super().__init__(workflow, project, reruns, locks)
+        assert isinstance(project.lists, OwnLists)
+        self._lists = project.lists
         self._prepared_nodes: set[Any] = set()
         self._thresholds: dict[tuple[str, ...], RetrainingThreshold | None] = {}
         project.records.excused_changes = self._changes_below_threshold
@@ -53,21 +55,19 @@ class OwnFolders(Follower):
 
     def check(self) -> None:
         """Stop if nothing is left to test, and at changes that are seldom meant, unless these are forced."""
-        lists = self._project.lists
-        for dataset, section in self._folders():
+        lists = self._lists
+        for dataset, section in self._listed_folders():
             with errors_named(dataset):
-                refuse_without_test(section, lists.listing(dataset).videos)
-        assert isinstance(lists, OwnLists)
+                refuse_without_test(section, lists.videos(dataset))
         for dataset, comparison in sorted(lists.comparisons.items()):
             is_meant = self._reruns.is_forced(["index"], [self._project.paths.manifest(dataset)])
             if dataset in self._reruns.datasets and not is_meant:
                 refuse_likely_mistakes(comparison)
 
-    def _folders(self) -> list[tuple[str, FolderDataset]]:
-        """Return the user's data sets among those of the plan, with their names."""
-        names = sorted(set(map(self._config.original_of, self._reruns.datasets)))
-        sections = ((name, self._config.datasets[name]) for name in names)
-        return [(name, section) for name, section in sections if isinstance(section, FolderDataset)]
+    def _listed_folders(self) -> list[tuple[str, FolderDataset]]:
+        """Return the user's data sets that the plan makes results of and has listed, with their names."""
+        planned = set(map(self._config.original_of, self._reruns.datasets))
+        return [(name, section) for name, section in self._lists.listed.items() if name in planned]
 
     def after_planning(self, *, is_real_run: bool) -> None:
         """Say what follows from the changes, and update the tables."""
@@ -93,8 +93,9 @@ class OwnFolders(Follower):
 
     def _update_tables(self, is_real_run: bool) -> None:
         """Write the tables that follow their folders, as the plan has read them. A dry run only warns."""
-        for dataset, section in self._folders():
-            if not is_followed(section):
+        for dataset in sorted(self._reruns.datasets):
+            section = self._config.datasets[dataset]
+            if not isinstance(section, FolderDataset) or not is_followed(section):
                 continue
             update = TableUpdate(section)
             if update.is_needed and is_real_run:
@@ -134,9 +135,9 @@ class OwnFolders(Follower):
 
     def save(self) -> None:
         """Store what each file is, and which clips each pretraining has, so that later runs tell changes."""
-        for dataset, section in self._folders():
+        for dataset, section in self._listed_folders():
             with reading_of(section).applied():
-                note_file_rows(section, self._project.lists.listing(dataset))
+                note_file_rows(section, self._lists.listing(dataset))
         dag = self._workflow.dag
         for dataset in self._reruns.datasets:
             if not os.path.exists(self._project.paths.training_videos(dataset)):
