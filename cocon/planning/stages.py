@@ -262,8 +262,7 @@ class Plan:
             seconds = tried / training_cost
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
         loaders = job.threads_with(job.gpus, views) - job.gpus if gpus else None
-        footprints = self.measured.footprints
-        weights = sum(footprints[view].stored for view in views if view in footprints)
+        weights = sum(map(self._network_bytes, views))
         return PlannedJobs(
             f"{stage} {name}",
             f"pretrain_{stage}",
@@ -274,6 +273,9 @@ class Plan:
             trainings * weights * (1 + _CHECKPOINT_FACTOR * kept),
             memory.of_pretraining(self.config, self.dataset, stage, views, self.roles.videos, loaders),
         )
+
+    def _network_bytes(self, view: str) -> int:
+        return (self.measured.footprints.get(view) or memory.footprint(self.recipe, view)).stored
 
     def _repeated_share(self, section: Stage, views: Sequence[str], processes: int) -> float:
         """Return the share of a step's activations that do not fit, so that their passes are repeated."""
@@ -355,7 +357,7 @@ class Plan:
             clips * trained + passes * self.windows * evaluated,
             self._threads(job, self._gpu),
             self._gpu,
-            count * roles.test * roles.classes * _FLOAT_BYTES,
+            count * (self._network_bytes(view) + roles.test * roles.classes * _FLOAT_BYTES),
             memory.of_finetuning(self.config, self.dataset, protocol, view, roles.videos, loaders),
         )
 
