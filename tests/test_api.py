@@ -93,7 +93,7 @@ def test_every_public_docstring_has_an_example_that_holds() -> None:
         assert runner.run(test).failed == 0, test.name
     assert state() == before
     assert Path("run/results/videos/report.html").is_file()
-    assert cocon.load("run/results/videos/model").metrics_[0]["n"] == 6, "a scene of each class"
+    assert cocon.load("run/results/videos/model").metrics_[0]["n"] == 4, "two of each class's six clips"
     command = [warm.folder() / "cocon", "run", "../videos", "-n", "--published-models", "none"]
     subprocess.run(command, cwd="run", check=True, capture_output=True)
     assert Path("run/videos.csv").read_text() == Path("run/fit.csv").read_text(), "the split of cocon run"

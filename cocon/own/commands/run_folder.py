@@ -12,6 +12,7 @@ from cocon.config.editing import set_value
 from cocon.config.load import load_config
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.frame_folders import reading_of, review_frame_folders
+from cocon.datasets.known.table import read_file_rows
 from cocon.datasets.manifest import VALIDATION
 from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import ON_VALIDATION
@@ -86,10 +87,7 @@ def describe_folder(
         models = choices.published_models
         if not is_begun and models is not None and tuple(models) != config.datasets[name].published_models:
             keys["published_models"] = list(models)
-        section = _chosen_section(name, config, choices)
-        readings = readings_to_keep(listing_of(section).rows)
-        if section.group_by != () and not {*readings} <= {*(section.group_by or ()), SUBFOLDER}:
-            keys["group_by"] = readings
+        keys = _keys_of_groups(_chosen_section(name, config, choices)) | keys
         _keep(settings, name, keys)
         forget_draft(settings)
     return targets, [settings]
@@ -278,6 +276,14 @@ def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
     for form in all_forms():
         keys |= code_or(form.guide, Guide).keys_to_take_over(changed)
     return keys
+
+
+def _keys_of_groups(section: FolderDataset) -> dict[str, Any]:
+    """Return ``group_by`` if there are further readings. One that no run has noted would regroup all."""
+    readings = readings_to_keep(listing_of(section).rows)
+    noted = {reading for row in read_file_rows(section) for reading in row.grouped_by}
+    is_new = not {*readings} <= {*(section.group_by or ()), SUBFOLDER}
+    return {"group_by": readings} if is_new and (not noted or noted >= {*readings}) else {}
 
 
 def _keep(settings: Path, name: str, keys: Mapping[str, Any]) -> None:

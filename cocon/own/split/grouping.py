@@ -56,9 +56,12 @@ def find_groups(
     chosen = readings.choose(certain, stored) if named is None else readings.completed(named, certain, stored)
     counters = [reading for reading, rank in readings.ranks.items() if rank == Rank.COUNTER]
     parts = {reading: readings.parts(reading) for reading in chosen if reading not in counters}
-    kept = _without_moved(kept, clips, labels, parts)
+    # What recurs only within a class is too weak a sign to change what a run has already guessed.
+    decisive = {name: parts[name] for name in parts if not stored or readings.crosses_classes(name)}
+    named_anew = {name: parts[name] for name in parts if name in (*decisive, *stored, SUBFOLDER)}
+    kept = _without_moved(kept, clips, labels, named_anew)
     in_force = [reading for reading in chosen if any(readings.parts(reading))]
-    is_faulty = _are_outdated(kept, clips, parts.values()) or _cost_a_test(kept, clips, certain, labels)
+    is_faulty = _are_outdated(kept, clips, decisive.values()) or _cost_a_test(kept, clips, certain, labels)
     # Where no readings were noted, the key may be CoCon's own account of the former groups.
     is_changed = has_other_key and not _are_stored(in_force, stored) if stored else named == ()
     if is_faulty or is_changed:

@@ -158,6 +158,15 @@ class Readings:
                     raise self._question([rival, reading])
         return list(groups_before)
 
+    def crosses_classes(self, reading: str) -> bool:
+        """Return whether any part of a reading occurs in several classes, or there are none to tell by."""
+        pairs = {
+            (part, own)
+            for part, own in zip(self.parts(reading), self.test.labels, strict=True)
+            if part and own
+        }
+        return len(set(self.test.labels) - {()}) < 2 or len(pairs) > len(dict(pairs))
+
     def may_number_persons(self, counter: str, groups: Sequence[Hashable]) -> bool:
         """Return whether a running number joins some groups, spoils no class, and agrees with them.
 

@@ -142,7 +142,7 @@ class Week(RuleBasedStateMachine):
     @precondition(lambda self: self.movable())
     @rule(which=ANY)
     def rename_clip(self, which: int) -> None:
-        self.relocate(pick(self.movable(), which), name=f"renamed{next(self.numbers)}")
+        self.relocate(pick(self.movable(), which), name=f"{next(self.numbers)}renamed")
 
     @precondition(lambda self: len(self.movable()) > 1)
     @rule(which=ANY, other=ANY)

@@ -286,6 +286,19 @@ def test_a_person_beside_a_day_in_the_folders_is_a_question(naming: str) -> None
     assert not divided(by_settings(group_by=["word1"]), clips)
 
 
+def test_a_folder_within_one_class_changes_no_known_row() -> None:
+    labels = {f"{label}/{n}{label[0]}x": label for label in CLASSES[:2] for n in range(8)}
+    write(labels)
+    before = by_settings(**OF_TABLE)
+    Path("videos/sit").rename("videos/first")
+    write(
+        {name.replace("sit/", "first/"): label for name, label in labels.items()}
+        | {f"second/{n}y": "sit" for n in "123"}
+    )
+    after = by_settings(**OF_TABLE)
+    assert {name: after[name.replace("sit/", "first/")] for name in before} == before
+
+
 def test_names_that_the_key_does_not_read_are_guessed() -> None:
     clips = planted(NAMINGS[0], CLASSES[:2], 4, 2)
     by_settings(**KNOWN, group_by=["subject#"])
