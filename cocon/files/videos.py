@@ -53,14 +53,14 @@ def videos_below(
         return
     walks: dict[object, list[tuple[Path, bool]]] = open_cache()  # a run goes through a folder once
     key = os.getcwd(), folder, all_formats
-    found = []
+    walked = []
     for path, is_video in walks.get(key) or _walk(folder, frozenset(), all_formats):
-        found.append((path, is_video))
+        walked.append((path, is_video))
         if is_video:
             yield path
         elif left_out is not None:
             left_out.append(path)
-    walks[key] = found
+    walks[key] = walked
 
 
 def _walk(folder: Path, above: frozenset[str], all_formats: bool) -> Iterator[tuple[Path, bool]]:

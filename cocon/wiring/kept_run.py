@@ -65,10 +65,9 @@ class KeptRun:
             logger.info(printable(line), extra={"decision": True})
         for dataset, name in made.known_files.items() if self._request.is_real_run else ():
             ledger = getattr(self._config.datasets.get(dataset), "known_files", None)
-            pairs = (
-                zip(with_table(made.file.parent / name), with_table(ledger), strict=True) if ledger else ()
-            )
-            for copy, original in pairs:
+            if not ledger:
+                continue
+            for copy, original in zip(with_table(made.file.parent / name), with_table(ledger), strict=True):
                 if copy.is_file() and not original.exists():
                     with atomic_path(original) as temporary:
                         shutil.copyfile(copy, temporary)

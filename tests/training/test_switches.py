@@ -149,7 +149,7 @@ def test_layout_of_weights() -> None:
 
 @pytest.fixture
 def precision(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """As it was before, for products and convolutions; and so is the pinning."""
+    """Restore the TF32 flags and the pinning of memory after a test."""
     monkeypatch.setattr(Pinning, "is_on", Pinning.is_on)
     before = torch.backends.cuda.matmul.allow_tf32, torch.backends.cudnn.allow_tf32
     yield

@@ -101,7 +101,7 @@ def _in_rounds(settings: FolderDataset, videos: list[Video], with_group: Collect
     unlabelled = [clip._replace(video=replace(clip.video, label="")) for clip in clips]
     grouped = zip(videos, group_clips(settings, unlabelled), strict=True)
     return _with_whole_recordings(
-        settings, clips, [replace(video, label=own.label) for own, video in grouped]
+        settings, clips, [replace(video, label=given.label) for given, video in grouped]
     )
 
 

@@ -59,9 +59,11 @@ def write_table_of_given(section: FolderDataset, given: Sequence[Video]) -> list
     for video, file, subfolder, role, row in zip(given, files, subfolders, roles, rows, strict=True):
         name = video_id(file, folder / file)
         has_group = video.group not in ("", video.id)
-        own = Video(name, folder / file, video.label, video.group if has_group else name, {}, span=video.span)
+        named = Video(
+            name, folder / file, video.label, video.group if has_group else name, {}, span=video.span
+        )
         former = Former(name, row["group"], row["split"], bool(video.label), None) if row else None
-        clips.append(Clip(own, has_group, subfolder, role, former))
+        clips.append(Clip(named, has_group, subfolder, role, former))
     several = bool(section.columns.separator)
     videos = (
         in_given_split(clips) if is_split_by_folders(roles) else split_clips(section, clips, several=several)

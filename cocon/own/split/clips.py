@@ -1,12 +1,11 @@
 """What every entrance hands to the grouping and to the dealer."""
 
-from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from cocon.datasets.label_sets import labels_in
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
-from cocon.own.split.scenes import Labels
+from cocon.own.split.scenes import Labels, class_sizes
 
 
 class Former(NamedTuple):
@@ -53,7 +52,7 @@ class Clip(NamedTuple):
 
     @property
     def standing_role(self) -> str:
-        """Its given role, or else its former one. A new clip is trained on."""
+        """The role that the clip was given, or else its former one. A new clip is trained on."""
         if self.role is not None:
             return self.role
         return self.former.role if self.former and self.former.role is not None else TRAIN
@@ -65,7 +64,13 @@ class Clip(NamedTuple):
 
 def labels_of(clips: Sequence[Clip], *, several: bool) -> list[Labels]:
     """Return the labels of each clip, given whether its cell may hold ``several``."""
-    cells = [clip.video.label for clip in clips]
-    labels = [(several and labels_in(cell)) or [cell] if cell else [] for cell in cells]
-    sizes = Counter(label for own in labels for label in own)
-    return [tuple(sorted(own, key=sizes.__getitem__)) for own in labels]
+    labels = [_labels_in_cell(clip.video.label, several=several) for clip in clips]
+    sizes = class_sizes(labels)
+    return [tuple(sorted(classes, key=sizes.__getitem__)) for classes in labels]
+
+
+def _labels_in_cell(cell: str, *, several: bool) -> Labels:
+    if not cell:
+        return ()
+    listed = tuple(labels_in(cell)) if several else ()
+    return listed or (cell,)

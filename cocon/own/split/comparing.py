@@ -64,7 +64,7 @@ class Comparer:
                     ):
                         copies[content].append(other)
                     compared.add(pair)
-        # One that is absent now has not been compared with these, so it is new if it returns.
+        # An absent file misses these comparisons, so it must count as new when it returns.
         kept = {content: others for content, others in self._memory.copies.items() if content in files}
         self._memory.copies = kept | copies
         self._windows.clear()

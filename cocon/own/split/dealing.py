@@ -1,7 +1,7 @@
 """The dealer: chooses the groups that are tested, so that each class has about a quarter in the test."""
 
 import math
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from enum import IntEnum
 from itertools import combinations
@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from cocon.own.split.scenes import Candidate, Labels, candidates_by_scenes
+from cocon.own.split.scenes import Candidate, Labels, candidates_by_scenes, class_sizes
 
 #: One clip in this many is tested.
 TEST_ONE_IN = 4
@@ -39,8 +39,8 @@ class Grade(IntEnum):
 
 def grades(labels: Sequence[Labels], is_tested: Iterable[bool]) -> dict[str, Grade]:
     """Return the grade of each class, given the labels of each clip and whether it is tested."""
-    sizes = _counted(labels)
-    tested = _counted(own for own, is_test in zip(labels, is_tested, strict=True) if is_test)
+    sizes = class_sizes(labels)
+    tested = class_sizes(classes for classes, is_test in zip(labels, is_tested, strict=True) if is_test)
     return {label: _grade(tested[label], size) for label, size in sizes.items()}
 
 
@@ -71,13 +71,13 @@ def groups_to_test(
         colours_ND: the colour histogram of each clip, with which the test shares the fewest scenes with the
             training. If a class would fare worse for that, the colours are not used.
     """
-    sizes = _counted(labels)
+    sizes = class_sizes(labels)
     members = defaultdict(list)
     for clip, group in enumerate(groups):
         if labels[clip]:
             members[group].append(clip)
     singles = [
-        Candidate(clips, len(clips), _counted(labels[clip] for clip in clips))
+        Candidate(clips, len(clips), class_sizes(labels[clip] for clip in clips))
         for clips in reversed(members.values())
     ]
     decided = {clip: side for group, side in (sides or {}).items() for clip in members.get(group, ())}
@@ -87,7 +87,7 @@ def groups_to_test(
         deals.insert(0, _deal([clusters, singles], labels, decided))
 
     def merit(tested: Collection[int]) -> int:
-        counts = _counted(labels[clip] for clip in tested)
+        counts = class_sizes(labels[clip] for clip in tested)
         unlearned = sum(counts[label] == size for label, size in sizes.items())
         return sum(
             _grade(counts[label], size) for label, size in sizes.items()
@@ -106,13 +106,13 @@ def _deal(
     offers: Sequence[Sequence[Candidate]], labels: Sequence[Labels], decided: Mapping[int, bool]
 ) -> set[int]:
     """Return the clips to test. Each list of candidates is offered in turn, under ever weaker limits."""
-    sizes = _counted(labels)
+    sizes = class_sizes(labels)
     tested = {clip for clip, is_tested in decided.items() if is_tested}
-    if any(len(own) > 1 for own in labels):  # a quarter of each label could be half of all clips
-        labels = [own and (*own, _ALL) for own in labels]
+    if any(len(classes) > 1 for classes in labels):  # a quarter of each label could be half of all clips
+        labels = [(*classes, _ALL) if classes else () for classes in labels]
         sizes[_ALL] = sum(map(bool, labels))
-    counts = _counted(labels[clip] for clip in tested)
-    undecided = sizes - _counted(labels[clip] for clip in decided)
+    counts = class_sizes(labels[clip] for clip in tested)
+    undecided = sizes - class_sizes(labels[clip] for clip in decided)
 
     def take(candidates: Iterable[Candidate], enough: _Counts, most: _Counts) -> None:
         """Take those that a class below ``enough`` needs, unless they bring one beyond ``most``."""
@@ -122,7 +122,7 @@ def _deal(
             if any(count > most.get(label, math.inf) for label, count in classes.items()):
                 continue
             clips = [clip for clip in members[:length] if clip not in tested]
-            more = _counted(labels[clip] for clip in clips)
+            more = class_sizes(labels[clip] for clip in clips)
             fits = all(counts[label] + count <= most.get(label, math.inf) for label, count in more.items())
             if fits and decided.keys().isdisjoint(clips):
                 tested.update(clips)
@@ -154,7 +154,3 @@ def _deal(
         take(offers[-1], {_ALL: short[_ALL]}, in_all)
         take(smallest_first, {_ALL: 1}, {_ALL: sizes[_ALL] - 1})
     return tested
-
-
-def _counted(labels: Iterable[Labels]) -> Counter[str]:
-    return Counter(label for own in labels for label in own)

@@ -62,9 +62,10 @@ def find_groups(
     kept = _without_moved(kept, clips, labels, named_anew)
     in_force = [reading for reading in chosen if any(readings.parts(reading))]
     is_faulty = _are_outdated(kept, clips, decisive.values()) or _cost_a_test(kept, clips, certain, labels)
-    # Where no readings were noted, the key may be CoCon's own account of the former groups.
-    is_changed = has_other_key and not _are_stored(in_force, stored) if stored else named == ()
-    if is_faulty or is_changed:
+    is_changed = bool(stored) and has_other_key and not _are_stored(in_force, stored)
+    # Where no readings were noted, any other key may be CoCon's own account of the former groups.
+    is_turned_off = not stored and named == ()
+    if is_faulty or is_changed or is_turned_off:
         kept = [""] * len(clips)
 
     groups = _Groups(clips, kept, relatives)
@@ -126,9 +127,11 @@ def _without_moved(
 ) -> list[str]:
     """Return the ``kept`` groups, but for the clips whose new paths have other ``parts``."""
     paths = [clip.former.id if clip.former and _path_to_read(clip) else "" for clip in clips]
-    former = Readings(paths, [clip.subfolder for clip in clips], labels)
     has_moved = [path != _path_to_read(clip) for path, clip in zip(paths, clips, strict=True)]
     groups = list(kept)
+    if not any(has_moved):
+        return groups
+    former = Readings(paths, [clip.subfolder for clip in clips], labels)
     for reading in parts:
         for position, part in enumerate(former.parts(reading)):
             if has_moved[position] and parts[reading][position] not in ("", part):
@@ -141,11 +144,11 @@ def _are_outdated(kept: Sequence[str], clips: Sequence[Clip], all_parts: Collect
     sides = [clip.former.is_tested if clip.former and clip.role is None else None for clip in clips]
     has_test = any(clip.former and clip.former.is_tested for clip in clips)
     for parts in all_parts:
-        found = defaultdict(set)
+        places_by_part = defaultdict(set)
         for part, group, side in zip(parts, kept, sides, strict=True):
             if part and group and not (has_test and side is None):
-                found[key_of(part)].add(side if has_test else group)
-        if any(len(of_part) > 1 for of_part in found.values()):
+                places_by_part[key_of(part)].add(side if has_test else group)
+        if any(len(places) > 1 for places in places_by_part.values()):
             return True
     return False
 
@@ -233,10 +236,9 @@ class _Groups(Sets):
     def _shared_parts(self, members: Sequence[int]) -> list[str]:
         """Return the parts of some clips' paths that can name their group, the most frequent first."""
         counts = Counter((reading, parts[clip]) for reading, parts in self._parts.items() for clip in members)
-        found = counts.most_common()
         return [
             part
-            for (reading, part), count in found
+            for (reading, part), count in counts.most_common()
             if part and (count > 1 or reading == SUBFOLDER or "#" in reading)
         ]
 
@@ -270,12 +272,12 @@ def _scenes(groups: _Groups, pairs: Sequence[tuple[int, int]], test: QuarterTest
     if not test.has_classes and len(scenes.members) < TEST_ONE_IN:  # they may be the classes
         return []
     names = test.without_classes(list(map(str, scenes.first)))
-    if not test.passes(groups.first, joined_by(groups.first, names)):
-        spoiled = test.spoiled(groups.first, joined_by(groups.first, names))
-        counts = Counter((name, label) for name, own in zip(names, test.labels, strict=True) for label in own)
+    joined = joined_by(groups.first, names)
+    if not test.passes(groups.first, joined):
+        spoiled = test.spoiled(groups.first, joined)
         large = {
             name
-            for (name, label), count in counts.items()
+            for (name, label), count in test.clips_per_class(names).items()
             if label in spoiled and TEST_ONE_IN * count > test.sizes[label]
         }
         names = ["" if name in large else name for name in names]

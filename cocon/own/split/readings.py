@@ -9,10 +9,10 @@ from collections.abc import Collection, Hashable, Sequence
 from itertools import compress
 
 from cocon.errors import DatasetError
-from cocon.own.split.dealing import FEWEST, TEST_ONE_IN, Grade, grades, groups_to_test
+from cocon.own.split.dealing import FEWEST, TEST_ONE_IN, Grade, Group, grades, groups_to_test
 from cocon.own.split.links import connected
 from cocon.own.split.names import SUBFOLDER, Names, Rank, is_camera, is_time, key_of
-from cocon.own.split.scenes import Labels
+from cocon.own.split.scenes import Labels, class_sizes
 from cocon.text.words import listed
 
 #: The label of all clips while most have none.
@@ -32,7 +32,12 @@ class QuarterTest:
     def __init__(self, labels: Sequence[Labels]) -> None:
         self.has_classes = 2 * sum(map(bool, labels)) >= len(labels)
         self.labels = labels if self.has_classes else [(_ANY,)] * len(labels)
-        self.sizes = Counter(label for own in self.labels for label in own)
+        self.sizes = class_sizes(self.labels)
+
+    def clips_per_class(self, groups: Sequence[Group]) -> Counter[tuple[Group, str]]:
+        """Return the number of clips for each pair of a group and a class, given the group of each clip."""
+        clips = zip(groups, self.labels, strict=True)
+        return Counter((group, label) for group, classes in clips for label in classes)
 
     def spoiled(self, groups: Sequence[Hashable], joined: Sequence[Hashable]) -> set[str]:
         """Return the classes that fare worse once some ``groups`` are ``joined``."""
@@ -46,18 +51,16 @@ class QuarterTest:
         that a single person or recording shows among others.
         """
         spoiled = self.spoiled(groups, joined)
-        pairs = {(label, group) for own, group in zip(self.labels, joined, strict=True) for label in own}
-        group_counts = Counter(label for label, _ in pairs)
+        group_counts = Counter(label for _, label in self.clips_per_class(joined))
         cost = sum(self.sizes[label] * (2 if group_counts[label] == 1 else TEST_ONE_IN) for label in spoiled)
         return not spoiled or (cost < self.sizes.total() and len(self.sizes) - len(spoiled) > 1)
 
     def without_classes(self, parts: Sequence[str]) -> list[str]:
         """Empty the parts that only stand for a class: they have nearly all its clips, and few others."""
         files = Counter(parts)
-        pairs = Counter((part, label) for part, own in zip(parts, self.labels, strict=True) for label in own)
         of_classes = {
             part
-            for (part, label), count in pairs.items()
+            for (part, label), count in self.clips_per_class(parts).items()
             if self.sizes[label] - count < FEWEST * self.sizes[label]
             and TEST_ONE_IN * (files[part] - count) < files[part]
         }
@@ -89,7 +92,7 @@ class Readings:
 
     def __init__(self, paths: Sequence[str], subfolders: Sequence[str], labels: Sequence[Labels]) -> None:
         self._paths = paths
-        self._names = Names(paths, {label for own in labels for label in own})
+        self._names = Names(paths, set(class_sizes(labels)))
         self._subfolders = [
             folder if folder in path.split("/")[:-1] and not is_camera(folder) else ""
             for folder, path in zip(subfolders, paths, strict=True)
@@ -119,8 +122,8 @@ class Readings:
             readings.insert(0, SUBFOLDER)
         for reading in readings:
             groups = joined_by(groups, self.parts(reading))
-        found = zip(self._paths, *map(self.parts, readings), strict=True)
-        if named and any(path and not any(parts) for path, *parts in found):
+        paths_with_parts = zip(self._paths, *map(self.parts, readings), strict=True)
+        if named and any(path and not any(parts) for path, *parts in paths_with_parts):
             readings += [reading for reading in self.choose(groups, trusted) if reading != SUBFOLDER]
         return readings
 
@@ -161,9 +164,9 @@ class Readings:
     def crosses_classes(self, reading: str) -> bool:
         """Return whether any part of a reading occurs in several classes, or there are none to tell by."""
         pairs = {
-            (part, own)
-            for part, own in zip(self.parts(reading), self.test.labels, strict=True)
-            if part and own
+            (part, classes)
+            for part, classes in zip(self.parts(reading), self.test.labels, strict=True)
+            if part and classes
         }
         return len(set(self.test.labels) - {()}) < 2 or len(pairs) > len(dict(pairs))
 

@@ -2,7 +2,7 @@
 
 import math
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -19,6 +19,11 @@ _LINKED_SHARE = 0.7
 
 Labels = tuple[str, ...]
 """The classes of a clip, the rarest first; none if it is not labelled."""
+
+
+def class_sizes(labels: Iterable[Labels]) -> Counter[str]:
+    """Return the number of clips in each class, given the labels of each clip."""
+    return Counter(label for classes in labels for label in classes)
 
 
 class Candidate(NamedTuple):
@@ -51,7 +56,7 @@ def candidates_by_scenes(
         labels: their classes.
         groups: the labelled videos of each group.
     """
-    videos = [video for video, own in enumerate(labels) if own]
+    videos = [video for video, classes in enumerate(labels) if classes]
     looks_ND = colours_ND[videos]
     strata = [labels[video][0] for video in videos]
     distances = neighbours(looks_ND, np.unique(strata, return_inverse=True)[1])
@@ -100,10 +105,9 @@ class _Clusters:
     def __init__(self, labels: Sequence[Labels], groups: Sequence[Sequence[int]], pairs: Pairs) -> None:
         self.members = {videos[0]: list(videos) for videos in groups}
         self.root = {video: root for root, videos in self.members.items() for video in videos}
-        self._sizes = Counter(label for own in labels for label in own)
+        self._sizes = class_sizes(labels)
         self._classes = {
-            root: Counter(label for video in videos for label in labels[video])
-            for root, videos in self.members.items()
+            root: class_sizes(labels[video] for video in videos) for root, videos in self.members.items()
         }
         self._ties: dict[int, list[tuple[int, float]]] = defaultdict(list)
         self._outgoing_weight: dict[int, float] = defaultdict(float)

@@ -33,7 +33,8 @@ class Sides:
         self._groups = groups
         self._contents = contents
         self._labels = [
-            own if clip.role in (None, TRAIN, TEST) else () for clip, own in zip(clips, labels, strict=True)
+            classes if clip.role in (None, TRAIN, TEST) else ()
+            for clip, classes in zip(clips, labels, strict=True)
         ]
         members = defaultdict(list)
         self._regrouped = []
@@ -44,7 +45,10 @@ class Sides:
                 stayed[group].append(clip)
             elif clip.former and clip.former.group:
                 self._regrouped.append(clip.former)
-        self._chosen = {group: _role_of_most(own) for group, own in members.items() if _has_chosen_role(own)}
+        self._chosen = {}
+        for group, of_group in members.items():
+            if _has_chosen_role(of_group):
+                self._chosen[group] = _role_of_most(of_group)
         #: Whether each group was tested, if the clips that were in it first agree, or else all.
         self._former = {}
         for group in members:
@@ -74,12 +78,16 @@ class Sides:
 
     def _dealt(self, sides: Mapping[str, bool]) -> list[str]:
         labels = self._labels
-        is_open = any(own and group not in sides for own, group in zip(labels, self._groups, strict=True))
+        is_open = any(
+            classes and group not in sides for classes, group in zip(labels, self._groups, strict=True)
+        )
         has_scenes = not all(clip.has_group or clip.video.span for clip in self._clips)
         colours_ND = self._contents.colours() if is_open and has_scenes else None
         if colours_ND is not None and colours_ND.any():
             # A file that shows nothing can be neither learned nor tested.
-            labels = [own if row_D.any() else () for own, row_D in zip(labels, colours_ND, strict=True)]
+            labels = [
+                classes if row_D.any() else () for classes, row_D in zip(labels, colours_ND, strict=True)
+            ]
         tested = groups_to_test(self._groups, labels, sides=sides, colours_ND=colours_ND)
         return self.roles(tested | {group for group in sides if sides[group]})
 
@@ -89,8 +97,10 @@ class Sides:
     def _may_start_anew(self, roles: Sequence[str]) -> bool:
         """Return whether nothing is tested, or all of a class's groups are, or the groups have changed."""
         rows = list(zip(self._labels, self._groups, roles, strict=True))
-        learned = {label for own, _, role in rows if role == TRAIN for label in own}
-        unlearned = {(label, group) for own, group, _ in rows for label in own if label not in learned}
+        learned = {label for classes, _, role in rows if role == TRAIN for label in classes}
+        unlearned = {
+            (label, group) for classes, group, _ in rows for label in classes if label not in learned
+        }
         is_corrected = any(former.grouped_by is None for former in self._regrouped)
         is_regrouped = 2 * len(self._regrouped) > len(self._clips)
         return TEST not in roles or len(unlearned) > len(dict(unlearned)) or is_corrected or is_regrouped

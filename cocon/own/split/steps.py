@@ -48,7 +48,7 @@ def _split(settings: FolderDataset | None, clips: Sequence[Clip], several: bool)
     sides = Sides(clips, videos, groups, labels, contents)
     waiting = groups_that_waited(settings, videos, groups) if settings else set()
     roles = sides.roles(waiting) if waiting else sides.deal()
-    tested = {label for own, role in zip(labels, roles, strict=True) if role == TEST for label in own}
+    tested = {label for classes, role in zip(labels, roles, strict=True) if role == TEST for label in classes}
     if has_ranges and not has_groups and len(tested) < 2:  # each range is then a group of its own
         clips = [clip._replace(former=None) for clip in clips]
         roles = Sides(clips, videos, list(map(str, range(len(clips)))), labels, contents).deal()
