@@ -406,7 +406,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       framing: centre
       # how an encoder's blocks become the features of a clip; plain: mean, maximum and the aggregator's state;
       # temporal: also deviation and trend, and all averaged with those of the mirrored clip unless
-      # pretraining.augmentation.pose_flip is 0, or evaluation.learn_direction finds a direction [plain or temporal]
+      # pretraining.augmentation.pose_flip is 0, or evaluation.learn_direction finds a direction; inner: as temporal,
+      # and of resnet2d3d also from its second and third stage [plain, temporal or inner]
       pooling: plain
     network:  # An encoder, a one-layer ConvGRU and a predictor.
       # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); r3d_18: R3D-18 (Tran et
@@ -419,6 +420,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       # ≥ 1]
       layers: [2, 2, 2, 2]
       width: 64  # channels of the stem; those of all stages but the last are in proportion [integer ≥ 1]
+      # the stem of resnet2d3d also reads how each frame differs from the next one of its block (Wang et al. 2016)
+      differences: false
       features: 256  # D, channels of the last stage, in all views (Han et al. 2019) [integer ≥ 1]
       # what the encoder of rgb starts from; kinetics400: torchvision's weights of r2plus1d_18 (width 64, features 512)
       # or s3d (64, 1024), trained with labels [random or kinetics400]
@@ -426,7 +429,7 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       dropout: 0.1  # probability of dropout on the state of the ConvGRU (Han et al. 2019) [number 0 to 1]
       keypoint_encoder: false  # pose has the encoder keypoint_mlp, unless views.pose names an encoder or layers
       signal_encoder: tcn  # the encoder of the tracks and sensors of clips: tcn, or a plugin's
-      views:  # encoder, layers and width of single views, where they differ
+      views:  # the encoder and its shape in single views, where they differ
         rgb:  # Overrides for the network of one view; D is common to all views, since L_sim compares them.
           # null: the value shared by all views [resnet2d3d, r2plus1d_18, r3d_18, mc3_18, s3d, keypoint_mlp, convnet,
           # stacked_convnet or tcn or null]
@@ -435,6 +438,7 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
           # ≥ 1 or null]
           layers: null
           width: null  # channels of the stem; null: the value shared by all views [integer ≥ 1 or null]
+          differences: null  # null: the value shared by all views [true or false or null]
     pretraining:  # Two stages: every view alone with L_cpc, then all views together.
       weight_decay: 1.0e-05  # strength of the L2 penalty on the weights; 1e-5: Rai et al. 2021 [number ≥ 0]
       warmup_epochs: 0.0  # epochs in which the learning rate rises linearly, step by step; 0: off [number ≥ 0]
@@ -537,6 +541,9 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         # the hue of each rgb frame is shifted by up to this fraction of the colour circle, in either direction [number
         # 0 to 0.5]
         hue: 0.25
+        # grey and these changes of colour are drawn once per clip; false: per frame, which hides the motion (Rai et al.
+        # 2021)
+        steady_colours: false
         # random crops of flow, mask and pose, of which the one with most content is taken; 1: off, 3: the authors' code
         # [integer ≥ 1]
         crop_candidates: 3
@@ -548,8 +555,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       # encoders that are evaluated: pretrainings, or a dataset's checkpoints [list, each random, stage1, cpc, cpc_sync,
       # cpc_sim, cocon, cocon_centred, cmc, nce, cmc_sync, cocon_nce or coclr or text]
       pretrainings: [random, stage1, cocon]
-      # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc, finetune_memdpc,
-      # finetune_coclr, segmentation, and the names under own [list, each text]
+      # ways to evaluate: linear, linear_last, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc,
+      # finetune_memdpc, finetune_coclr, segmentation, and the names under own [list, each text]
       protocols: [linear, retrieval, finetune]
       # encoders that are evaluated by the slow protocols, which train on frames: linear_sgd and the kinds of finetune
       # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cocon_centred, cmc, nce, cmc_sync, cocon_nce or coclr
@@ -596,6 +603,9 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         # published figures
         standardise: false
       segmentation: {}  # Kernel ridge regression on the time steps of untrimmed recordings; it has no settings.
+      linear_last:  # The same without the inner stages of clip.pooling: inner, as other papers probe.
+        inverse_regularisation: 0.1
+        max_iterations: 2000
       finetune:  # The encoder and the aggregator trained further with labels, as in CoCon (Rai et al. 2021).
         # as in my_recipe.pretraining: weight_decay, warmup_epochs, warmup_steps, clip_gradient, amp, compile,
         # channels_last_3d
@@ -685,8 +695,8 @@ ablations:  # by name; each gives the target ablation_<name>
     # cpc_sim, cocon, cocon_centred, cmc, nce, cmc_sync, cocon_nce or coclr or text]
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
     seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [integer ≥ 1]
-    # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc,
-    # finetune_memdpc, finetune_coclr or segmentation]
+    # ways to evaluate them [list, each linear, linear_last, linear_sgd, retrieval, finetune, finetune_probe,
+    # finetune_dpc, finetune_memdpc, finetune_coclr or segmentation]
     protocols: [linear, retrieval]
     splits: []  # splits of the dataset; empty: all that it is evaluated on [list, each text]
     # values to compare, by dotted key of the recipe, or under views (lists of views) or labels (training labels per

@@ -121,7 +121,7 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
             yield f"{prefix}.pretraining.augmentation.{key} is not read: it is for tracks and sensors"
         elif key in changed_augmentation and key == "time_shift" and not has_recordings:
             yield f"{prefix}.pretraining.augmentation.{key} is not read: none of its datasets is untrimmed"
-    is_mirrored = recipe.clip.pooling == "temporal" or evaluation.skeleton
+    is_mirrored = recipe.clip.is_mirrored or evaluation.skeleton
     if evaluation.learn_direction and not is_mirrored and not f"{prefix}.".startswith(_FOLDER_RECIPES):
         yield f"{prefix}.evaluation.learn_direction is not read: clip.pooling is plain, which mirrors nothing"
     if evaluation.ensemble_views != "weighted":

@@ -72,7 +72,7 @@ def clip_settings(clip: Clip, views: Sequence[str], without: Collection[str] = (
 
 def mirror_settings(recipe: Recipe, views: Collection[str]) -> Document:
     """Return whether features ignore mirroring, as the pretraining does; nothing if no view reads that."""
-    pooled = recipe.clip.pooling == "temporal" and any(view_named(view).is_picture for view in views)
+    pooled = recipe.clip.is_mirrored and any(view_named(view).is_picture for view in views)
     if pooled or SKELETON in views or MOVEMENT in views:
         return {"mirror": recipe.pretraining.augmentation.flips["pose"] > 0}
     return {}
@@ -102,7 +102,7 @@ def augmentation_settings(augmentation: Augmentation, views: Sequence[str]) -> D
     idle = {f"{view}_flip" for view in VIEWS if view not in views}
     resized = [view for view in augmentation.resized_crop if view in views]
     if not any(view_named(view).content == "photograph" for view in views):
-        idle |= {"grey", "brightness", "contrast", "saturation", "hue"}
+        idle |= {"grey", "brightness", "contrast", "saturation", "hue", "steady_colours"}
     if not resized:
         idle |= {"crop_area", "crop_aspect"}
     if not any(view_named(view).sparse for view in views):

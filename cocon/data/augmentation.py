@@ -123,8 +123,8 @@ class Augmenter:
     """Turns stored bytes of a view into augmented network input.
 
     A clip is mirrored as a whole; grey and colour jitter are drawn per frame of rgb (the paper,
-    section 4). Random numbers are drawn on the CPU, so that every device sees the same augmentation; those of
-    a batch are transferred together.
+    section 4), or once per clip. Random numbers are drawn on the CPU, so that every device sees the same
+    augmentation; those of a batch are transferred together.
 
     Args:
         settings: strengths and probabilities; a zero costs no time.
@@ -172,36 +172,46 @@ class Augmenter:
         colour changes one per frame, and dropout one per block and measure.
         """
         settings = self.settings
-        count = clips * frames
         draws: dict[str, Tensor] = {}
         view_info = view_named(view)
         if view_info.is_observed:
-            kept = torch.rand(count * view_info.channels, generator=generator) >= settings.dropped_measures
+            kept = (
+                torch.rand(clips * frames * view_info.channels, generator=generator)
+                >= settings.dropped_measures
+            )
             return {"kept": kept / (1 - settings.dropped_measures)}
         if flip_probability := settings.flips[view_info.like]:
             draws["flipped"] = torch.rand(clips, generator=generator) < flip_probability
-        if view_named(view).content == "photograph":
-
-            def random_shifts(strength: float) -> Tensor:
-                return (2 * torch.rand(count, generator=generator) - 1) * strength
-
-            def random_factors(strength: float) -> Tensor:
-                return (1 + random_shifts(strength)).clamp_min(0)
-
-            grey_F = torch.rand(count, generator=generator) < settings.grey
-            draws["grey"] = grey_F
-            if grey_F.any():
-                draws["channel"] = torch.randint(3, (count,), generator=generator)
-            if settings.brightness:
-                draws["brightness"] = random_factors(settings.brightness)
-            if settings.contrast:
-                draws["contrast"] = random_factors(settings.contrast)
-            if not grey_F.all():  # a grey frame has neither saturation nor hue
-                if settings.saturation:
-                    draws["saturation"] = random_factors(settings.saturation)
-                if settings.hue:
-                    draws["hue"] = random_shifts(settings.hue)
+        if view_info.content == "photograph":
+            repeats = frames if settings.steady_colours else 1
+            colours = self._draw_colours(clips * frames // repeats, generator)
+            draws |= {name: values.repeat_interleave(repeats) for name, values in colours.items()}
         return {name: values.float() for name, values in draws.items()}
+
+    def _draw_colours(self, count: int, generator: torch.Generator) -> dict[str, Tensor]:
+        """Draw so many changes of colour, by their kind."""
+        settings = self.settings
+
+        def random_shifts(strength: float) -> Tensor:
+            return (2 * torch.rand(count, generator=generator) - 1) * strength
+
+        def random_factors(strength: float) -> Tensor:
+            return (1 + random_shifts(strength)).clamp_min(0)
+
+        grey_F = torch.rand(count, generator=generator) < settings.grey
+        draws = {"grey": grey_F}
+        if grey_F.any():
+            draws["channel"] = torch.randint(3, (count,), generator=generator)
+        if settings.brightness:
+            draws["brightness"] = random_factors(settings.brightness)
+        if settings.contrast:
+            draws["contrast"] = random_factors(settings.contrast)
+        if not grey_F.all():  # a grey frame has neither saturation nor hue
+            if settings.saturation:
+                draws["saturation"] = random_factors(settings.saturation)
+            if settings.hue:
+                draws["hue"] = random_shifts(settings.hue)
+        return draws
 
 
 def by_operations(x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor], clip: Clip) -> Tensor:

@@ -102,7 +102,13 @@ def load_classifier(path: Path, view: str) -> tuple[Classifier, ClassifierInfo]:
     def build() -> Classifier:
         untrained = build_network(view, network)
         return Classifier(
-            untrained, len(info.classes), 0.0, head=info.head, mirror=info.mirror, as_authors=info.as_authors
+            untrained,
+            len(info.classes),
+            0.0,
+            head=info.head,
+            inner_stages=info.clip.pooling == "inner",
+            mirror=info.mirror,
+            as_authors=info.as_authors,
         )
 
     return built_with(path, tensors, network.of(view), build, document).eval(), info

@@ -316,6 +316,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
             len(split.classes),
             settings.dropout,
             head=settings.head,
+            inner_stages=clip.pooling == "inner",
             frozen=settings.backbone_rate == 0,
             mirror=job.settings.mirror,
             as_authors=settings.as_authors,

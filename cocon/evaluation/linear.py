@@ -17,8 +17,7 @@ from cocon.features.clips.table import Features
 def evaluate(task: Task, split: Split, features: Features, settings: Linear) -> ClassScores:
     """Fit a logistic regression on the training videos, and return the probabilities of the test videos.
 
-    The input is the concatenation of mean and maximum of the encoder's features and the aggregator's
-    state, each dimension standardised on the training videos.
+    The input is all that ``clip.pooling`` gives, each dimension standardised on the training videos.
 
     Args:
         task: Identifies the result.
@@ -34,6 +33,11 @@ def evaluate(task: Task, split: Split, features: Features, settings: Linear) -> 
     x_test_ND = features.lazy_vectors(test)
     probabilities_NC = _probabilities(split, train, x_train_ND, x_test_ND, settings)
     return ClassScores.of(task, split, test, probabilities_NC.astype(np.float32))
+
+
+def evaluate_last_stage(task: Task, split: Split, features: Features, settings: Linear) -> ClassScores:
+    """Do what :func:`evaluate` does, without the features of the encoder's inner stages."""
+    return evaluate(task, split, features.of_last_stage(), settings)
 
 
 @dataclass(frozen=True)

@@ -10,11 +10,10 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from cocon.config.schema.clip import Pooling
 from cocon.config.schema.protocols import Head
-from cocon.models.network import ViewNetwork, aggregate_blocks, clip_statistics, encode_blocks
-
-#: The head "probe" reads this many statistics of each feature.
-_STATISTICS = 5
+from cocon.models.network import ViewNetwork, aggregate_blocks, encode_blocks
+from cocon.models.pooling import clip_features
 
 
 class Classifier(nn.Module):
@@ -22,13 +21,14 @@ class Classifier(nn.Module):
 
     The head "context" reads the spatial mean of the aggregator's last state over all blocks; the head
     "encoder" the mean of the encoder's features over blocks and locations, L2-normalised; the head "probe"
-    all of :func:`~cocon.models.network.clip_statistics`.
+    all :func:`~cocon.models.pooling.clip_features`.
 
     Args:
         network: the (pretrained) network; its encoder and aggregator are shared, not copied.
         classes: number of classes.
         dropout: probability of dropout before the linear layer.
         head: which features are read.
+        inner_stages: whether the head "probe" also reads the encoder's inner stages.
         frozen: encoder and aggregator are not trained, batch norm statistics included.
         mirror: whether the mirror image of a clip has the same class, for training and testing.
         as_authors: with the head "context", follow the authors' code: the aggregator reads features that are
@@ -42,6 +42,7 @@ class Classifier(nn.Module):
         dropout: float,
         *,
         head: Head = "context",
+        inner_stages: bool = False,
         frozen: bool = False,
         mirror: bool = True,
         as_authors: bool = True,
@@ -53,7 +54,10 @@ class Classifier(nn.Module):
         self.as_authors = as_authors and head == "context"
         self.encoder = network.encoder
         self.aggregator = network.aggregator
-        inputs = network.settings.features * (_STATISTICS if head == "probe" else 1)
+        self.pooling: Pooling = "inner" if inner_stages else "temporal"
+        inputs = (
+            network.settings.pooled_features(self.pooling) if head == "probe" else network.settings.features
+        )
         # The usual epsilon would drown the statistics that vary little.
         self.norm = nn.BatchNorm1d(inputs, eps=1e-8 if head == "probe" else 1e-5)
         self.dropout = nn.Dropout(dropout)
@@ -85,18 +89,17 @@ class Classifier(nn.Module):
         return self
 
     def features(self, x_BNCKHW: Tensor) -> Tensor:
-        """Return the features (B, D or 5 D) that the head reads."""
+        """Return the features (B, E) that the head reads."""
         with torch.set_grad_enabled(torch.is_grad_enabled() and not self.frozen):
+            if self.head == "probe":
+                return clip_features(self.encoder, self.aggregator, x_BNCKHW, self.pooling)
             if self.as_authors:
                 z_BNDSS = self.encoder(x_BNCKHW.flatten(0, 1)).unflatten(0, x_BNCKHW.shape[:2])
             else:
                 z_BNDSS = encode_blocks(self.encoder, x_BNCKHW)
             if self.head == "encoder":
                 return F.normalize(z_BNDSS.mean((1, 3, 4)), dim=1)
-            context_BDSS = aggregate_blocks(self.aggregator, z_BNDSS)
-            if self.head == "probe":
-                return clip_statistics(z_BNDSS, context_BDSS, temporal=True)
-            return context_BDSS.mean((2, 3))
+            return aggregate_blocks(self.aggregator, z_BNDSS).mean((2, 3))
 
     def forward(self, x_BNCKHW: Tensor) -> Tensor:
         """Return the logits (B, classes) of clips of N blocks of K frames."""

@@ -38,9 +38,16 @@ class EncoderNetwork(nn.Module, ABC):
         Raises:
             ValueError: if the input is not 5-dimensional with the channels of this view.
         """
+        return self.encode(self._checked(x_FCKHW))
+
+    def stages(self, x_FCKHW: Tensor) -> list[Tensor]:
+        """Return the output of :meth:`forward`, followed by the maps (F, C, S, S) of any inner stages."""
+        return [self(x_FCKHW)]
+
+    def _checked(self, x_FCKHW: Tensor) -> Tensor:
         if x_FCKHW.dim() != 5 or x_FCKHW.shape[1] != self.channels:
             raise ValueError(f"expected (F, {self.channels}, K, H, W), got {tuple(x_FCKHW.shape)}")
-        return self.encode(x_FCKHW.permute(0, 2, 3, 4, 1).contiguous().permute(0, 4, 1, 2, 3))
+        return x_FCKHW.permute(0, 2, 3, 4, 1).contiguous().permute(0, 4, 1, 2, 3)
 
     @abstractmethod
     def encode(self, x_FCKHW: Tensor) -> Tensor:

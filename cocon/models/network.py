@@ -122,7 +122,11 @@ def build_network(view: str, settings: Network) -> ViewNetwork:
 
 def encode_blocks(encoder: EncoderNetwork, x_BNCKHW: Tensor) -> Tensor:
     """Return the features (B, N, D, S, S) of N blocks, L2-normalised unless the encoder is used otherwise."""
-    z_FDSS = encoder(x_BNCKHW.flatten(0, 1))
+    return as_blocks(encoder, encoder(x_BNCKHW.flatten(0, 1)), x_BNCKHW)
+
+
+def as_blocks(encoder: EncoderNetwork, z_FDSS: Tensor, x_BNCKHW: Tensor) -> Tensor:
+    """Turn an encoder's output for the blocks of some clips into what :func:`encode_blocks` returns."""
     if encoder.unit_length:
         z_FDSS = F.normalize(z_FDSS, dim=1)
     result: Tensor = z_FDSS.unflatten(0, x_BNCKHW.shape[:2])
@@ -132,20 +136,6 @@ def encode_blocks(encoder: EncoderNetwork, x_BNCKHW: Tensor) -> Tensor:
 def aggregate_blocks(aggregator: ConvGRU, z_BNDSS: Tensor) -> Tensor:
     """Return an aggregator's state (B, D, S, S) after all N blocks."""
     return _to_maps(aggregator(_to_rows(z_BNDSS)), z_BNDSS)
-
-
-def clip_statistics(z_BNDSS: Tensor, context_BDSS: Tensor, *, temporal: bool) -> Tensor:
-    """Pool the features of clips into what a linear probe reads, float32 (B, 3 D or 5 D).
-
-    These are the mean and the maximum of the encoder's features, and the mean of the aggregator's state.
-    ``temporal`` adds the standard deviation over the blocks, and the second half minus the first.
-    """
-    z_BNDSS = z_BNDSS.float()
-    parts = [z_BNDSS.mean((1, 3, 4)), z_BNDSS.amax((1, 3, 4)), context_BDSS.float().mean((2, 3))]
-    if temporal:
-        early_BD, late_BD = (part.mean((1, 3, 4)) for part in z_BNDSS.tensor_split(2, dim=1))
-        parts += [z_BNDSS.std(1).mean((2, 3)), late_BD - early_BD]
-    return torch.cat(parts, 1)
 
 
 def _to_rows(z_BNDSS: Tensor) -> Tensor:

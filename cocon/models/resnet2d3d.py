@@ -6,12 +6,16 @@ arXiv 2104.14764).
 
 from collections.abc import Sequence
 
+import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
 from cocon.config.schema import Network
 from cocon.models.encoder import EncoderNetwork
 from cocon.models.layers import Conv7x7, convolutions_2d, convolutions_3d, initialise, residual_stages
+
+#: The differences of frames are multiplied by this, since they are faint beside the picture.
+_GAIN = 2
 
 
 class Stem(nn.Module):
@@ -43,20 +47,40 @@ class ResNet2d3d(EncoderNetwork):
         layers: residual blocks in each of the four stages; (2, 2, 2, 2) is ResNet-18.
         width: channels of the stem and stage 1; stages 2 and 3 have twice and four times as many.
         features: channels of stage 4, D.
+        differences: whether the stem also reads the differences of neighbouring frames, as further channels
+            (Wang et al. 2016, arXiv 1608.00859).
     """
 
-    def __init__(self, channels: int, layers: Sequence[int], width: int, features: int) -> None:
+    def __init__(
+        self, channels: int, layers: Sequence[int], width: int, features: int, differences: bool = False
+    ) -> None:
         super().__init__(channels, features)
-        self.stem = Stem(channels, width)
+        self.differences = differences
+        self.stem = Stem(2 * channels if differences else channels, width)
         kinds = 2 * [(convolutions_2d, nn.BatchNorm2d)] + 2 * [(convolutions_3d, nn.BatchNorm3d)]
         self.stage1, self.stage2, self.stage3, self.stage4 = residual_stages(kinds, layers, width, features)
         self.apply(initialise)
 
     def encode(self, x_FCKHW: Tensor) -> Tensor:
         """Blocks (F, C, K, H, W) to (F, D, S, S) with S = ceil(H / 32); 5 frames become 2 time steps."""
+        result: Tensor = self.stage4(self.stage3(self._first_half(x_FCKHW))).mean(2)
+        return result
+
+    def stages(self, x_FCKHW: Tensor) -> list[Tensor]:
+        """Return the maps of the fourth, the third and the second stage, each averaged over time.
+
+        The second stage still knows where things are, so each quarter of its map gets channels of its own.
+        """
+        second_FCKHW = self._first_half(self._checked(x_FCKHW))
+        third_FCKHW = self.stage3(second_FCKHW)
+        return [self.stage4(third_FCKHW).mean(2), third_FCKHW.mean(2), _quarters(second_FCKHW.mean(2))]
+
+    def _first_half(self, x_FCKHW: Tensor) -> Tensor:
+        """Apply the stem and two stages frame by frame: (F, C, K, H, W) to (F, 2 width, K, H / 8, W / 8)."""
+        if self.differences:
+            x_FCKHW = _with_differences(x_FCKHW)
         y = self.stage2(self.stage1(self.stem(x_FCKHW.transpose(1, 2).flatten(0, 1))))
-        y = y.unflatten(0, (x_FCKHW.shape[0], -1)).transpose(1, 2)
-        result: Tensor = self.stage4(self.stage3(y)).mean(2)
+        result: Tensor = y.unflatten(0, (x_FCKHW.shape[0], -1)).transpose(1, 2)
         return result
 
     @staticmethod
@@ -65,3 +89,22 @@ class ResNet2d3d(EncoderNetwork):
         channels = (network.width, 2 * network.width, 4 * network.width, network.features)
         taps = (9, 9, 27, 27)
         return sum(n * c * c * k for n, c, k in zip(network.layers, channels, taps, strict=True))
+
+
+def _with_differences(x_FCKHW: Tensor) -> Tensor:
+    """Append to each frame its change to the next, (F, 2 C, K, H, W). The last repeats the one before."""
+    x_FKHWC = x_FCKHW.movedim(1, -1)  # the order in memory
+    if x_FKHWC.shape[1] == 1:
+        changes_FKHWC = torch.zeros_like(x_FKHWC)
+    else:
+        between = _GAIN * (x_FKHWC[:, 1:] - x_FKHWC[:, :-1])
+        changes_FKHWC = torch.cat([between, between[:, -1:]], 1)
+    return torch.cat([x_FKHWC, changes_FKHWC], -1).movedim(-1, 1)
+
+
+def _quarters(y_FCSS: Tensor) -> Tensor:
+    """Return the means of the four quarters of maps, (F, 4 C, 1, 1). Those of an odd side overlap."""
+    half = (int(y_FCSS.shape[2]) + 1) // 2  # ONNX has no adaptive pooling of odd sides
+    halves = slice(None, half), slice(-half, None)
+    quarters = [y_FCSS[:, :, rows, columns] for rows in halves for columns in halves]
+    return torch.cat([quarter.mean((2, 3), keepdim=True) for quarter in quarters], 1)

@@ -167,9 +167,11 @@ def of_time_steps(chunks: int) -> float:
 def width_of(config: Config, dataset: str, views: Iterable[str]) -> int:
     """Return about how many numbers describe a clip in some views together."""
     recipe = with_evaluated_network(config, dataset)
-    of_encoder = recipe.network.features * (5 if recipe.clip.pooling == "temporal" else 3)
     return sum(
-        of_encoder if view_named(view).is_encoded else _WIDTHS.get(view, _OTHER_WIDTH) for view in views
+        recipe.network.of(view).pooled_features(recipe.clip.pooling)
+        if view_named(view).is_encoded
+        else _WIDTHS.get(view, _OTHER_WIDTH)
+        for view in views
     )
 
 

@@ -17,7 +17,6 @@ from cocon.data.windows import eval_windows
 from cocon.datasets.listing import Listing
 from cocon.datasets.registry import source
 from cocon.errors import ConfigError
-from cocon.features.clips.table import ARRAYS
 from cocon.planning import memory, typical
 from cocon.planning.amount import Roles, roles_of
 from cocon.planning.costs import Measured, Step, ViewCost
@@ -308,7 +307,9 @@ class Plan:
     def _encoding(self, view: str, runs: int) -> PlannedJobs:
         seconds = self.roles.labelled * self.windows * self._inference_seconds(view)
         threads = self._threads(self.config.jobs.features, self._gpu)
-        stored = runs * self.roles.labelled * len(ARRAYS) * self.recipe.network.features * _FLOAT_BYTES
+        stored = (
+            runs * self.roles.labelled * memory.width_of(self.config, self.dataset, [view]) * _FLOAT_BYTES
+        )
         return PlannedJobs(f"features {view}", "features", runs, seconds, threads, self._gpu, stored)
 
     def _protocols(self) -> Iterator[PlannedJobs]:
@@ -327,7 +328,9 @@ class Plan:
         """Plan a retrieval or a linear probe, assuming that the probe needs all its iterations."""
         section = self.recipe.evaluation.section(protocol)
         if isinstance(section, Linear):
-            per_video = typical.probe_seconds(len(ARRAYS) * self.recipe.network.features, self.roles.classes)
+            per_video = typical.probe_seconds(
+                memory.width_of(self.config, self.dataset, [view]), self.roles.classes
+            )
             seconds = per_video * self.roles.train * section.max_iterations
         else:
             seconds = typical.SEARCH_SECONDS * self.roles.train * self.roles.test

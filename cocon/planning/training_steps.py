@@ -202,6 +202,7 @@ def _finetune(
         2,
         finetune.dropout,
         head=finetune.head,
+        inner_stages=settings.clip.pooling == "inner",
         frozen=not finetune.backbone_rate,
         as_authors=finetune.as_authors,
     )

@@ -142,6 +142,6 @@ def forward_flops(recipe: Recipe, view: str) -> float:
     channels = (network.width, 2 * network.width, 4 * network.width, network.features)
     # By stage: the taps of a kernel, times its share of the frame's pixels and of the clip's frames.
     taps = (9 / 16, 9 / 64, 27 / 256 * 0.6, 27 / 1024 * 0.4)
-    stem = 49 / 4 * view_named(view).channels * network.width
+    stem = 49 / 4 * view_named(view).channels * (1 + network.differences) * network.width
     stages = sum(2 * n * c * c * k for n, c, k in zip(network.layers, channels, taps, strict=True))
     return 2.0 * (stem + stages) * recipe.clip.crop_of(view) ** 2 * recipe.clip.frames

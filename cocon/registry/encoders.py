@@ -31,8 +31,8 @@ from dataclasses import dataclass, field
 
 from cocon.registry.parts import Part
 
-#: The keys of the section ``network`` that can set an encoder's size.
-SHAPE = ("layers", "width")
+#: The keys of the section ``network`` that can set an encoder's shape.
+SHAPE = ("layers", "width", "differences")
 #: the encoder that reads its channels as heatmaps of joints
 KEYPOINT_MLP = "keypoint_mlp"
 #: The encoder of tracks and sensors.
@@ -59,6 +59,8 @@ class EncoderEntry:
         published_features: D of the weights in :mod:`cocon.files.weights`; 0: there are none.
         activations: the numbers that it keeps for the backward pass, per input pixel and per channel of
             ``width``, with the default ``layers``. The default is that of a ResNet-18.
+        inner_channels: the channels that ``clip.pooling: inner`` reads of its inner stages, per channel of
+            ``width``; see :meth:`cocon.models.encoder.EncoderNetwork.stages`.
         part: the code and settings of a plugin's entry; None for ours.
     """
 
@@ -71,6 +73,7 @@ class EncoderEntry:
     least_features: int = 1
     published_features: int = 0
     activations: float = 1.6
+    inner_channels: int = 0
     part: Part | None = None
 
     def locations(self, pixels: int) -> int:
@@ -91,8 +94,9 @@ ENCODERS: dict[str, EncoderEntry] = {
         "2D3D-ResNet",
         "Han et al. 2019, arXiv 1909.04656",
         stride=32,
-        reads=("layers", "width"),
+        reads=SHAPE,
         depths={(2, 2, 2, 2): "18", (3, 4, 6, 3): "34"},
+        inner_channels=12,
     ),
     "r2plus1d_18": EncoderEntry(
         "cocon.models.r2plus1d:R2plus1d18",

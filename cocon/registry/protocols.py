@@ -99,6 +99,9 @@ _COCLR = "Han et al. 2020, arXiv 2010.09709"
 
 PROTOCOLS: dict[str, Protocol] = {
     "linear": Protocol("Linear probe", "top-1", "Linear", "cocon.evaluation.linear:evaluate"),
+    "linear_last": Protocol(
+        "Linear probe of the last stage", "top-1", "LinearLast", "cocon.evaluation.linear:evaluate_last_stage"
+    ),
     "linear_sgd": _finetuning("Linear layer trained by SGD", "LinearSgd", _COCLR),
     "retrieval": Protocol(
         "Retrieval",

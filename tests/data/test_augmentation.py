@@ -100,6 +100,14 @@ def test_jitter_differs_between_frames_and_clips(name: str) -> None:
     assert len(distinct) > (len(result) if name == "grey" else 80)
 
 
+@pytest.mark.parametrize("name", ["grey", "brightness", "contrast", "saturation", "hue"])
+def test_steady_colours_differ_only_between_clips(name: str) -> None:
+    x = still_clips(1).repeat(12, 1, 1, 1, 1)
+    result = frames_of(only(x, "rgb", steady_colours=True, **{name: 0.5}))
+    torch.testing.assert_close(result, result[:, :1].expand_as(result))
+    assert not torch.allclose(result, result[:1].expand_as(result))
+
+
 def test_grey_takes_one_channel_of_some_frames() -> None:
     x = clips("rgb")
     result = unnormalised(only(x, "rgb", grey=0.5))

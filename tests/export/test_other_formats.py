@@ -89,7 +89,10 @@ def test_pytorch_alone_runs_the_programs(
     checkpoint: Callable[..., Path], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     views = ["rgb", "flow"]
-    files = [as_if_trained(checkpoint(tmp_path / f"{view}.safetensors", view)) for view in views]
+    network = Network(layers=(1, 1, 1, 1), width=4, features=8, views={"rgb": {"differences": True}})
+    files = [
+        as_if_trained(checkpoint(tmp_path / f"{view}.safetensors", view, network=network)) for view in views
+    ]
     folder = tmp_path / "encoder"
     assert exported_as("pt2", folder, *files, embedding="context") == 0
     assert_card_gives_our_features(folder, views)

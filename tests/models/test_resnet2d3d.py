@@ -62,3 +62,16 @@ def test_kaiming_initialisation() -> None:
     torch.manual_seed(0)
     weight = ResNet2d3d(3, RESNET18, 64, 256).stage4[0].conv2.weight
     assert weight.std().item() == pytest.approx((2 / (256 * 27)) ** 0.5, rel=0.01)
+
+
+@pytest.mark.parametrize("frames", [1, 2, 5])
+def test_the_differences_of_frames_are_further_channels(frames: int) -> None:
+    network = ResNet2d3d(3, (1, 1, 1, 1), 4, 8, differences=True).eval()
+    plain = ResNet2d3d(6, (1, 1, 1, 1), 4, 8).eval()
+    plain.load_state_dict(network.state_dict())
+    x_FCKHW = torch.randn(2, 3, frames, 16, 16)
+    changes_FCKHW = torch.zeros_like(x_FCKHW)
+    for frame in range(frames if frames > 1 else 0):
+        earlier = min(frame, frames - 2)
+        changes_FCKHW[:, :, frame] = 2 * (x_FCKHW[:, :, earlier + 1] - x_FCKHW[:, :, earlier])
+    torch.testing.assert_close(network(x_FCKHW), plain(torch.cat([x_FCKHW, changes_FCKHW], 1)))

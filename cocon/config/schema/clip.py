@@ -12,6 +12,7 @@ _CROPS = {view.name: view.crop for view in VIEWS.values()}
 _FOLLOWED = {"persons": "pose", "mask": "mask"}
 #: The context for validating the settings in a stored file.
 STORED = "stored"
+Pooling = Literal["plain", "temporal", "inner"]
 
 
 class Clip(Section):
@@ -38,12 +39,12 @@ class Clip(Section):
         "and the whole frame if there is nobody or no pose view; mask: the same around what the mask "
         "view shows, for subjects that are not persons",
     )
-    pooling: Literal["plain", "temporal"] = Field(
+    pooling: Pooling = Field(
         "plain",
         description="how an encoder's blocks become the features of a clip; plain: mean, maximum and the "
         "aggregator's state; temporal: also deviation and trend, and all averaged with those of the mirrored "
         "clip unless pretraining.augmentation.pose_flip is 0, or evaluation.learn_direction finds a "
-        "direction",
+        "direction; inner: as temporal, and of resnet2d3d also from its second and third stage",
     )
 
     @field_validator("crop", mode="before")
@@ -68,6 +69,11 @@ class Clip(Section):
     def frames(self) -> int:
         """Frames per clip, N * K."""
         return self.blocks * self.frames_per_block
+
+    @property
+    def is_mirrored(self) -> bool:
+        """Whether the pooling averages features with those of the mirror image, where that is allowed."""
+        return self.pooling != "plain"
 
     @property
     def follows(self) -> str:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer, model_validator
 
 from cocon.config.schema.base import Extensible, Fraction, PositiveInt, ViewName, name_in, sections_of_parts
+from cocon.config.schema.clip import Pooling
 from cocon.registry.encoders import ENCODERS, KEYPOINT_MLP, SHAPE, TCN, EncoderEntry
 from cocon.registry.parts import parts_of
 from cocon.registry.views import SIGNAL, VIEWS, view_named
@@ -36,6 +37,7 @@ class NetworkOfView(_WithEncoders):
     width: PositiveInt | None = Field(
         None, description="channels of the stem; null: the value shared by all views"
     )
+    differences: bool | None = Field(None, description="null: the value shared by all views")
 
 
 class Network(_WithEncoders):
@@ -53,6 +55,11 @@ class Network(_WithEncoders):
     )
     width: PositiveInt = Field(
         64, description="channels of the stem; those of all stages but the last are in proportion"
+    )
+    differences: bool = Field(
+        False,
+        description="the stem of resnet2d3d also reads how each frame differs from the next one of its block "
+        "(Wang et al. 2016)",
     )
     features: PositiveInt = Field(
         256, description="D, channels of the last stage, in all views (Han et al. 2019)"
@@ -73,7 +80,7 @@ class Network(_WithEncoders):
         TCN, description=f"the encoder of the tracks and sensors of clips: {TCN}, or a plugin's"
     )
     views: dict[ViewName, NetworkOfView] = Field(
-        {}, description="encoder, layers and width of single views, where they differ"
+        {}, description="the encoder and its shape in single views, where they differ"
     )
 
     @model_validator(mode="after")
@@ -146,8 +153,16 @@ class Network(_WithEncoders):
     def size(self) -> str:
         """The encoder's size in reports: its width, or all settings of a plugin's."""
         if not self.entry.part:
-            return f"width {self.width}"
+            return f"width {self.width}" + (", with differences of frames" if self.differences else "")
         return ", ".join(f"{key} {value}" for key, value in self.added(self.encoder)) or "no settings"
+
+    def inner_features(self, pooling: Pooling) -> int:
+        """Return how many of a clip's features come from inner stages: four statistics of each channel."""
+        return 4 * self.entry.inner_channels * self.width if pooling == "inner" else 0
+
+    def pooled_features(self, pooling: Pooling) -> int:
+        """Return the number of all features of a clip; see :func:`cocon.models.pooling.clip_features`."""
+        return (3 if pooling == "plain" else 5) * self.features + self.inner_features(pooling)
 
     def of(self, view: str) -> "Network":
         """Return the settings of one view's network. Keys that its encoder does not read get defaults."""

@@ -150,6 +150,11 @@ class Augmentation(_Flips):
         description="the hue of each rgb frame is shifted by up to this fraction of the colour circle, in "
         "either direction",
     )
+    steady_colours: bool = Field(
+        False,
+        description="grey and these changes of colour are drawn once per clip; false: per frame, which hides "
+        "the motion (Rai et al. 2021)",
+    )
     crop_candidates: PositiveInt = Field(
         3,
         description="random crops of flow, mask and pose, of which the one with most content is taken; 1: "

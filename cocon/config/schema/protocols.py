@@ -30,6 +30,10 @@ class Linear(Section):
     max_iterations: PositiveInt = Field(2000, description="iterations of L-BFGS, at most")
 
 
+class LinearLast(Linear):
+    """The same without the inner stages of `clip.pooling: inner`, as other papers probe."""
+
+
 class Retrieval(Section):
     """Nearest neighbours by cosine; gallery: training videos, queries: test videos (CoCLR's protocol)."""
 

@@ -28,7 +28,8 @@ from cocon.machine.gpu.check import Precision
 from cocon.machine.gpu.errors import sized_by
 from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.threads import divided_threads, prefetched
-from cocon.models.network import ViewNetwork, clip_statistics
+from cocon.models.network import ViewNetwork
+from cocon.models.pooling import clip_features
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.training.devices import autocast
@@ -64,7 +65,7 @@ def encode_videos(
         batch_size: Windows per forward pass.
         workers: Processes that decode; 0: this one; auto: several on a GPU.
         half: Whether a GPU computes in half precision, which rounds like TF32.
-        mirror: Whether ``temporal`` pooling averages each window with its mirror image.
+        mirror: Whether a pooling other than ``plain`` averages each window with its mirror image.
         unmirrored: Whether such features are also kept as they are without the mirror image.
 
     Raises:
@@ -73,7 +74,7 @@ def encode_videos(
     ids = videos_to_encode(shards, video_ids)
     half = half and device.type == "cuda" and Precision.half
     encode = _feature_function(network, clip, device, half)
-    mirrored = mirror and clip.pooling == "temporal"
+    mirrored = mirror and clip.is_mirrored
     unmirrored = unmirrored and mirrored and view_named(shards.view).is_picture
     outputs = apply_to_windows(
         encode,
@@ -98,7 +99,8 @@ def encode_videos(
     unmirrored_NE = None
     if unmirrored:
         x_NE, unmirrored_NE = np.hsplit(x_NE, 2)
-    features = Features.of_vectors(ids, x_NE, shards.view, pretraining, clip.pooling)
+    inner = network.settings.inner_features(clip.pooling)
+    features = Features.of_vectors(ids, x_NE, shards.view, pretraining, clip.pooling, inner)
     for name in features.arrays:
         what = f"the {pretraining} features ({name}) of the view {shards.view}"
         hint = "look at these videos, or at the loss of the pretraining"
@@ -142,7 +144,7 @@ def window_features(
         return (frozen_windows(view, shards, video, clip, mirror) for video in video_ids)
     device = device or torch.device("cpu")
     encode = _feature_function(network, clip, device, half=False)
-    mirrored = mirror and clip.pooling == "temporal"
+    mirrored = mirror and clip.is_mirrored
     return apply_to_windows(
         encode, shards, video_ids, clip, device=device, batch_size=batch_size, mirrored=mirrored
     )
@@ -151,14 +153,12 @@ def window_features(
 def _feature_function(
     network: ViewNetwork, clip: Clip, device: torch.device, half: bool
 ) -> Callable[[Tensor], Tensor]:
-    """Return a function from clips to the concatenated arrays of :class:`Features`, (B, 3 D or 5 D)."""
+    """Return a function from clips to the concatenated arrays of :class:`Features`, (B, E)."""
     network = network.to(device).eval()
 
     def encode(x_BNCKHW: Tensor) -> Tensor:
         with autocast(device, "fp16" if half else "off"):
-            z_BNDSS = network.encode(x_BNCKHW)
-            context_BDSS = network.context(z_BNDSS)
-        return clip_statistics(z_BNDSS, context_BDSS, temporal=clip.pooling == "temporal")
+            return clip_features(network.encoder, network.aggregator, x_BNCKHW, clip.pooling)
 
     return encode
 

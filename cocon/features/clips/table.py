@@ -43,8 +43,8 @@ class Features:
         view: the name of the view.
         pretraining: the name of the encoder's pretraining.
         settings: a record of how the features were computed.
-        temporal: with ``clip.pooling: temporal``, the deviation and the trend of the encoder's output over
-            blocks, (n, 2 D).
+        temporal: unless ``clip.pooling`` is plain, the deviation and the trend of the encoder's output over
+            blocks, (n, 2 D). The features of inner stages follow in further columns.
         unmirrored: if the others are averaged with the mirror image, all of them concatenated as they are
             without it. It is stored only with ``evaluation.learn_direction``.
     """
@@ -62,7 +62,13 @@ class Features:
 
     @classmethod
     def of_vectors(
-        cls, ids: Sequence[str], x_ND: Rows, view: str, pretraining: str, pooling: str = "plain"
+        cls,
+        ids: Sequence[str],
+        x_ND: Rows,
+        view: str,
+        pretraining: str,
+        pooling: str = "plain",
+        inner: int = 0,
     ) -> Self:
         """Split concatenated features into their arrays, counting one window per video.
 
@@ -72,10 +78,11 @@ class Features:
             view: the name of the view.
             pretraining: the name of the encoder's pretraining.
             pooling: the value of ``clip.pooling``.
+            inner: how many of the last columns come from inner stages.
         """
         is_encoded = view_named(view).is_encoded
-        has_temporal = is_encoded and pooling == "temporal"
-        size = x_ND.shape[1]
+        has_temporal = is_encoded and pooling != "plain"
+        size = x_ND.shape[1] - inner
         if has_temporal:
             size //= len(ARRAYS) + 2
         elif is_encoded:
@@ -101,12 +108,27 @@ class Features:
         """The names of all attributes that have a row for each video, but for ``ids`` and ``windows``."""
         return self.arrays if self.unmirrored is None else (*self.arrays, "unmirrored")
 
+    @property
+    def inner(self) -> int:
+        """The number of features that come from the encoder's inner stages."""
+        return 0 if self.temporal is None else self.temporal.shape[1] - 2 * self.encoder.shape[1]
+
+    def of_last_stage(self) -> Self:
+        """Return these features without those of inner stages."""
+        if self.temporal is None:
+            return self
+        return replace(
+            self, temporal=columns_of(self.temporal, slice(2 * self.encoder.shape[1])), unmirrored=None
+        )
+
     def without_mirror(self) -> Self:
         """Return the features that tell left from right, as far as they are stored."""
         if self.unmirrored is None:
             return self
         pooling = "plain" if self.temporal is None else "temporal"
-        features = self.of_vectors(self.ids, self.unmirrored, self.view, self.pretraining, pooling)
+        features = self.of_vectors(
+            self.ids, self.unmirrored, self.view, self.pretraining, pooling, self.inner
+        )
         return replace(features, windows=self.windows, settings=self.settings)
 
     @cached_property

@@ -143,7 +143,9 @@ class Ingredients:
         if tables and not rows:
             return tables[0]
         x_ND = np.array(list(rows.values()))
-        tables.append(Features.of_vectors(list(rows), x_ND, view, self.pretraining, self.clip.pooling))
+        pooling = self.clip.pooling
+        inner = sum(info.network.inner_features(pooling) for info in self.infos if info.view == view)
+        tables.append(Features.of_vectors(list(rows), x_ND, view, self.pretraining, pooling, inner))
         return gathered(tables, [video for table in tables for video in table.ids])
 
     def kept_features(self, view: str, ids: Sequence[str], path: Path) -> Features:

@@ -7,7 +7,8 @@ from torch import Tensor, nn
 from cocon.config.schema import Clip
 from cocon.data import augmentation
 from cocon.models.classifier import Classifier
-from cocon.models.network import ViewNetwork, clip_statistics
+from cocon.models.network import ViewNetwork
+from cocon.models.pooling import clip_features
 from cocon.registry.views import view_named
 
 
@@ -52,19 +53,16 @@ class WindowNetwork(WindowModule):
         network: the trained network, on the CPU. It is shared, and put into evaluation mode.
         view: the view that it was trained on.
         clip: the settings of a window.
-        mirror: whether ``temporal`` pooling averages a window with its mirror image.
+        mirror: whether a pooling other than ``plain`` averages a window with its mirror image.
     """
 
     def __init__(self, network: ViewNetwork, view: str, clip: Clip, mirror: bool) -> None:
-        super().__init__(view, clip, mirror and clip.pooling == "temporal")
+        super().__init__(view, clip, mirror and clip.is_mirrored)
         self.network = network
         self.eval()
 
     def _outputs(self, x_BNCKHW: Tensor) -> Tensor:
-        z_BNDSS = self.network.encode(x_BNCKHW)
-        return clip_statistics(
-            z_BNDSS, self.network.context(z_BNDSS), temporal=self.clip.pooling == "temporal"
-        )
+        return clip_features(self.network.encoder, self.network.aggregator, x_BNCKHW, self.clip.pooling)
 
 
 class WindowClassifier(WindowModule):

@@ -62,6 +62,16 @@ def test_windows_have_the_features_of_the_training(
     np.testing.assert_allclose(encoder(read_windows(shards, "0_5", clip, view)), expected_WD, atol=1e-4)
 
 
+def test_differences_and_inner_stages_are_converted(project: Project) -> None:
+    clip = CLIP.model_copy(update={"pooling": "inner", "blocks": 3, "frames_per_block": 2})
+    network = initial_network("rgb", RESNET.model_copy(update={"differences": True}), seed=0)
+    shards = ShardSet.of_folder(project.folder / "shards/rgb")
+    (expected_WD,) = window_features("rgb", shards, ["0_5"], clip, network=network)
+    assert expected_WD.shape[1] == 5 * 8 + 48 * 4
+    encoder = OnnxEncoder(converted(WindowNetwork(network, "rgb", clip, mirror=True)), part=1)
+    np.testing.assert_allclose(encoder(read_windows(shards, "0_5", clip, "rgb")), expected_WD, atol=1e-4)
+
+
 @pytest.mark.parametrize("head", ["probe", "encoder"])
 def test_a_classifier_has_the_probabilities_of_its_evaluation(project: Project, head: str) -> None:
     clip = CLIP.model_copy(update={"blocks": 3, "frames_per_block": 2})
