@@ -12,8 +12,11 @@ recipes:
   # Only what differs from the recipe of the dataset under based_on.
   improved:
     clip:
+      blocks: 4                         # half the work; a short video keeps more of its pace
       framing: persons                  # crops follow the persons, so that every view needs the poses
-      pooling: temporal                 # features include their standard deviation and trend over time
+      pooling: inner                    # features include inner stages, and their changes over time
+    network:
+      views: {rgb: {differences: true}} # rgb also reads the differences of its frames
     pretraining:
       stage1: {learning_rate: 5.0e-3}
       stage2: {learning_rate: 5.0e-3}   # cmc_sync has no stage 1, and trains for the epochs of both stages
@@ -29,8 +32,11 @@ recipes:
         flow_flip: 0.5
         mask_flip: 0.5
         pose_flip: 0.5
+        steady_colours: true            # colours that change with each frame would hide the motion
     evaluation:
       pretrainings: [random, cmc_sync]
-      protocols: [linear, retrieval, finetune_probe]
+      protocols: [linear, linear_last, retrieval, finetune_probe]
       finetune_pretrainings: [cmc_sync]
+      ensemble_views: weighted          # one classifier reads all views
+      retrieval: {standardise: true}    # so that it compares all features
       model_protocol: linear

@@ -35,7 +35,8 @@ datasets:
 ablations:
   # README's table
   hmdb51: &paper {dataset: hmdb51, seeds: 3, pretrainings: [random, cpc, cocon]}
-  hmdb51_improved: &ours {dataset: hmdb51_improved, seeds: 3, pretrainings: [random, cmc_sync]}
+  hmdb51_improved: &ours {dataset: hmdb51_improved, seeds: 3, pretrainings: [random, cmc_sync],
+    protocols: [linear, linear_last, retrieval]}
   ucf101_frozen: {<<: *paper, dataset: ucf101}
   ucf101_improved: {<<: *ours, dataset: ucf101_improved}
   contrast_alone: {dataset: hmdb51_improved, seeds: 1, pretrainings: [cmc, cmc_sync]}

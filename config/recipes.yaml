@@ -221,7 +221,9 @@ recipes:
       as_displayed: true
       flow:
         reference_fps: 30
-    clip: {frames_per_block: 3, framing: persons, pooling: temporal}
+    clip: {frames_per_block: 3, framing: persons, pooling: inner}
+    network:
+      views: {rgb: {differences: true}}
     pretraining:
       stage1: {steps: 4000, batch_size: 32, learning_rate: 5.0e-3}
       stage2: {steps: 20000, batch_size: 32, learning_rate: 5.0e-3}
@@ -233,7 +235,7 @@ recipes:
         temperature: 0.07
         cooperation: 1
         earned: 20
-      augmentation: {flow_flip: 0.5, mask_flip: 0.5, pose_flip: 0.5}
+      augmentation: {flow_flip: 0.5, mask_flip: 0.5, pose_flip: 0.5, steady_colours: true}
       amp: bf16
       channels_last_3d: true
     evaluation:

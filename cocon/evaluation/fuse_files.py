@@ -97,6 +97,8 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
     if settings.multi_label:
         LabelScores.of_split(task, tables, videos).save(job.output)
         return
+    if protocol == "linear_last":
+        tables = {view: table.of_last_stage() for view, table in tables.items()}
     method = settings.ensemble_views
     groups = {video.id: video.group for video in videos}
     unlabelled = unlabelled_ids(videos, job.split) if settings.self_training else []
@@ -107,7 +109,7 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
     if method == "weighted" and protocol == "linear" and settings.cheapest_views and len(tables) > 1:
         training = TrainingSet.of(split, groups, tables, unlabelled, settings, teachers)
         scores, weights, tradeoffs = fuse_cheapest(task, split, training, framing)
-    elif method == "weighted" and protocol in ("linear", "retrieval"):
+    elif method == "weighted" and protocol in ("linear", "linear_last", "retrieval"):
         scores, weights = fuse_weighted(task, split, groups, tables, section, unlabelled, settings, teachers)
     else:
         if method == "weighted":

@@ -38,6 +38,10 @@ _FOLLOW = ["extraction.mask.selfie.movenet.follow", "extraction.pose.movenet.fol
 _PAPER = "r18_128 r18_128_kinetics r34_224 r34_224_kinetics"
 #: The last release, the recipes, and the values that these had up to then; None if a key was not set.
 _OF_RECIPES: list[tuple[str, str, Values]] = [
+    ("0.21.0", "improved large", _unset("network", "pretraining.augmentation.steady_colours")),
+    ("0.21.0", "improved large", {"clip.pooling": "temporal"}),
+    ("0.21.0", "improved", _unset("clip.blocks", "evaluation.ensemble_views", "evaluation.retrieval")),
+    ("0.21.0", "improved", {"evaluation.protocols": ["linear", "retrieval", "finetune_probe"]}),
     ("0.20.0", _PAPER, _unset("extraction.pose.mmpose.padding")),
     ("0.19.0", "improved large", _unset("clip.framing", "clip.pooling")),
     ("0.19.0", "improved large", _unset("pretraining.stage1.learning_rate")),
