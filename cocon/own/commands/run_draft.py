@@ -61,7 +61,7 @@ def amended_choices(settings: Path, choices: Choices) -> Choices | None:
         amended,
         dry_run=choices.dry_run,
         model_views=choices.model_views,
-        group_by=choices.group_by or amended.group_by,
+        group_by=amended.group_by if choices.group_by is None else choices.group_by,
     )
 
 

@@ -84,6 +84,13 @@ def test_options_after_a_first_dry_run_join_those_of_the_dry_run() -> None:
 
 
 @pytest.mark.usefixtures("videos")
+@pytest.mark.parametrize("of_draft", [None, ["word1"]])
+def test_no_groups_stay_when_another_option_rewrites_a_draft(of_draft: list[str] | None) -> None:
+    run("videos", dry_run=True, subjects="persons", published_models=(), group_by=of_draft)
+    assert run("videos", dry_run=True, subjects="other", group_by=[]).datasets["videos"].group_by == ()
+
+
+@pytest.mark.usefixtures("videos")
 def test_edits_after_a_first_dry_run_are_kept() -> None:
     run("videos", dry_run=True, subjects="other")
     settings = Path("videos.yaml")
