@@ -19,7 +19,6 @@ from cocon.config.defaults import defaults_in_use
 from cocon.config.keys_read import Document
 from cocon.config.schema import FolderDataset
 from cocon.config.schema.made import Made
-from cocon.datasets.known.table import with_table
 from cocon.errors import OutputError
 from cocon.files import atomic_path, write_text
 from cocon.files.addresses import without_secrets
@@ -65,12 +64,10 @@ class KeptRun:
             logger.info(printable(line), extra={"decision": True})
         for dataset, name in made.known_files.items() if self._request.is_real_run else ():
             ledger = getattr(self._config.datasets.get(dataset), "known_files", None)
-            if not ledger:
-                continue
-            for copy, original in zip(with_table(made.file.parent / name), with_table(ledger), strict=True):
-                if copy.is_file() and not original.exists():
-                    with atomic_path(original) as temporary:
-                        shutil.copyfile(copy, temporary)
+            copy = made.file.parent / name
+            if ledger and copy.is_file() and not ledger.exists():
+                with atomic_path(ledger) as temporary:
+                    shutil.copyfile(copy, temporary)
 
     def before_jobs(self) -> None:
         """Write the folders, and let the jobs name them in their records."""
@@ -146,12 +143,10 @@ class KeptRun:
             for module in modules_beside(file) if file in plugins else ():
                 originals[copy.parent / module] = file.resolve().parent / module
         for name, section in sections.items():
-            if isinstance(section, FolderDataset) and section.known_files:
-                self._made.known_files[name] = Path("files", f"{name}.known_files.json")
-                pairs = zip(
-                    with_table(self._made.known_files[name]), with_table(section.known_files), strict=True
-                )
-                originals |= {copy: original for copy, original in pairs if original.is_file()}
+            if isinstance(section, FolderDataset) and section.known_files and section.known_files.is_file():
+                copy = Path("files", f"{name}.known_files.json")
+                self._made.known_files[name] = copy
+                originals[copy] = section.known_files
         return originals
 
     def _trained_by(self, has_finished: Callable[[Any], bool]) -> dict[str, str]:

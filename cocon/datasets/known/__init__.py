@@ -1,6 +1,6 @@
 """What a project remembers about its files.
 
-Its ``table`` says what each is. The ``ledger`` holds the ``notes``, which tell whether a video still has its
-content, and the ``files`` of the last run with what each was used for. ``recognition`` finds these again
-after a move. Jobs take the ``original_times`` from the ledger.
+The ``ledger`` holds the ``notes``, which tell whether a video still has its content, and the ``files`` of the
+last run with what each was used for. ``recognition`` finds these again after a move. Jobs take the
+``original_times`` from the ledger.
 """

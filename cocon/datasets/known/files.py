@@ -22,12 +22,14 @@ class Use(NamedTuple):
         roles: its roles in any row and any split, sorted.
         group: that of its first row.
         times: a fingerprint of the times of its rows, with their labels; "" if they have none.
+        grouped_by: see :class:`~cocon.datasets.manifest.Video`; None if no run has noted that.
     """
 
     labels: tuple[str, ...]
     roles: tuple[str, ...]
     group: str
     times: str
+    grouped_by: tuple[str, ...] | None = None
 
     @classmethod
     def of(cls, rows: Sequence[Video]) -> Self:
@@ -37,9 +39,8 @@ class Use(NamedTuple):
         # The rows of recordings have no role yet if they are divided into folds.
         roles = {role if role in (TEST, VALIDATION, UNUSED) else TRAIN for role in roles}
         timed = sorted(f"{row.span} {row.label}" for row in rows if row.span)
-        return cls(
-            tuple(sorted(labels)), tuple(sorted(roles)), rows[0].group, digest_of(timed) if timed else ""
-        )
+        times = digest_of(timed) if timed else ""
+        return cls(tuple(sorted(labels)), tuple(sorted(roles)), rows[0].group, times, rows[0].grouped_by)
 
     @property
     def role(self) -> str:
@@ -58,6 +59,7 @@ class KnownFile:
         use: what its rows said.
         partners: its file in each observed view, by the name of the view.
         lost_partners: likewise the files that it has had before, and gets back if they return.
+        family: the first file of which it is a copy; "" if it has no copies, None if no run has noted that.
     """
 
     file: SeenFile
@@ -66,6 +68,7 @@ class KnownFile:
     use: Use
     partners: Mapping[str, SeenFile] = field(default_factory=dict)
     lost_partners: Mapping[str, SeenFile] = field(default_factory=dict)
+    family: str | None = None
 
     @property
     def last_partners(self) -> dict[str, SeenFile]:

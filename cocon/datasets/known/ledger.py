@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from pathlib import Path
-from typing import TypeGuard
+from typing import Any, TypeGuard
 
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.config.schema.datasets import KNOWN_FILES
@@ -28,7 +28,7 @@ class Ledger:
 
     Attributes:
         notes: the content of each video, by its id.
-        files: what each file was used for; None unless the data set :func:`knows_its_files`.
+        files: what each file was used for; None unless they are a user's.
     """
 
     notes: VideoNotes = field(default_factory=VideoNotes)
@@ -64,31 +64,26 @@ def write_ledger(path: Path, ledger: Ledger) -> None:
     write_text(path, json.dumps(stored) + "\n")  # indenting takes several times as long
 
 
-def update_ledger(settings: Dataset, results: Path, notes: VideoNotes, files: KnownFiles | None) -> None:
+def update_ledger(settings: Dataset, results: Path, **parts: Any) -> None:
     """Store what a run has seen, unless that is known already, or the results are read-only.
 
     Args:
-        settings: the data set.
+        settings: the data set. If it keeps its ledger outside all results, that is written too.
         results: the folder of its results.
-        notes: today's notes.
-        files: today's files; with None, the stored ones stay.
+        parts: the attributes of the :class:`Ledger` that change.
     """
-    path = results / KNOWN_FILES
-    path_of_files = getattr(settings, "known_files", None) or path
-    with suppress(CoConError, OSError):
-        if files and path_of_files.resolve() != path.resolve():  # the user keeps them apart from the results
-            _write_if_changed(path_of_files, replace(read_ledger(path_of_files), files=files))
-            files = None
-    with suppress(CoConError, OSError):
-        if _write_if_changed(path, Ledger(notes, files or read_ledger(path).files)):
-            remove_notes(results)
-
-
-def _write_if_changed(path: Path, ledger: Ledger) -> bool:
-    has_changed = ledger != read_ledger(path)
-    if has_changed:
-        write_ledger(path, ledger)
-    return has_changed
+    paths = {results / KNOWN_FILES}
+    given = getattr(settings, "known_files", None)
+    # The notes of another data set must stay its own.
+    if given and ("files" in parts or not given.resolve().is_relative_to(results.resolve().parent)):
+        paths.add(given)
+    for path in paths:
+        stored = read_ledger(path)
+        with suppress(CoConError, OSError):
+            if (ledger := replace(stored, **parts)) != stored:
+                write_ledger(path, ledger)
+                if path.parent == results:
+                    remove_notes(results)
 
 
 def read_notes(results: Path) -> VideoNotes:
@@ -97,21 +92,17 @@ def read_notes(results: Path) -> VideoNotes:
 
 
 def knows_its_files(settings: Dataset) -> TypeGuard[FolderDataset]:
-    """Return whether runs note what the files of a data set are used for."""
+    """Return whether runs compare the files of a data set with those of the last."""
     is_tracked = isinstance(settings, FolderDataset) and bool(settings.known_files) and settings.track_videos
     return is_tracked and takes_any_table(settings)
 
 
-def read_known_files(settings: Dataset) -> KnownFiles:
+def read_known_files(settings: Dataset | None) -> KnownFiles:
     """Return the files of the last run; none before the first. If none are noted, the results tell them."""
-    if not knows_its_files(settings) or not settings.known_files:
+    if not isinstance(settings, FolderDataset) or not settings.known_files:
         return KnownFiles()
-    return read_ledger(settings.known_files).files or files_in_results(settings, settings.known_files.parent)
-
-
-def files_in_results(settings: FolderDataset, results: Path) -> KnownFiles:
-    """Return the files of the run that has made a data set's results, as far as these tell them."""
-    return from_results(settings, results, read_notes(results))
+    ledger = read_ledger(settings.known_files)
+    return ledger.files or from_results(settings, settings.known_files.parent, ledger.notes)
 
 
 def is_inherited(settings: Dataset, videos: Iterable[Video]) -> bool:

@@ -92,10 +92,11 @@ def from_results(settings: FolderDataset, results: Path, notes: VideoNotes) -> K
         name = whole_id(rows[0])
         file = _file(settings.videos, path, rows[0], fingerprints)
         own_partners = {view: by_id[name] for view, by_id in partners.items() if name in by_id}
+        use = Use.of(rows)._replace(grouped_by=None)
         if rows[0].there is False:
-            missing[file.video] = Use.of(rows)
+            missing[file.video] = use
         else:
-            files.append(KnownFile(file, name, name, Use.of(rows), own_partners))
+            files.append(KnownFile(file, name, name, use, own_partners))
     return KnownFiles(tuple(files), inherited=training_digest(videos), missing=missing)
 
 

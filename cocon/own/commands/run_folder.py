@@ -12,7 +12,7 @@ from cocon.config.editing import set_value
 from cocon.config.load import load_config
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.frame_folders import reading_of, review_frame_folders
-from cocon.datasets.known.table import read_file_rows
+from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.manifest import VALIDATION
 from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import ON_VALIDATION
@@ -281,7 +281,7 @@ def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
 def _keys_of_groups(section: FolderDataset) -> dict[str, Any]:
     """Return ``group_by`` if there are further readings. One that no run has noted would regroup all."""
     readings = readings_to_keep(listing_of(section).rows)
-    noted = {reading for row in read_file_rows(section) for reading in row.grouped_by}
+    noted = {reading for known in read_known_files(section).last for reading in known.use.grouped_by or ()}
     is_new = not {*readings} <= {*(section.group_by or ()), SUBFOLDER}
     return {"group_by": readings} if is_new and (not noted or noted >= {*readings}) else {}
 
@@ -329,7 +329,7 @@ def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     """Review the table, and return the targets: report, model and, without labels, exported encoders."""
     section = _chosen_section(name, config, choices)
     if choices.follow_folders or has_lost_track(section, name):
-        begin_to_follow(section, name, config.results / name, dry_run=choices.dry_run)
+        begin_to_follow(section, name, dry_run=choices.dry_run)
     listing = listing_of(section)
     say_changes(section, name, listing)
     guide = guide_for(config, name, section)

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.known.ledger import files_in_results, knows_its_files, read_known_files
+from cocon.datasets.known.ledger import knows_its_files, read_known_files
 from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.listing import Listing
 from cocon.errors import ConfigError
@@ -26,7 +26,7 @@ def may_follow(section: FolderDataset, name: str) -> bool:
 
 def say_changes(section: FolderDataset, name: str, listing: Listing) -> None:
     """Say what has changed since the last run. Raises DatasetError if a user's table has former names."""
-    if not read_known_files(section).last:
+    if not (knows_its_files(section) and read_known_files(section).last):
         return
     comparison = Comparison.of(section, listing)
     if not may_follow(section, name):  # the run first says that our own table can follow its folders
@@ -40,7 +40,7 @@ def has_lost_track(section: FolderDataset, name: str) -> bool:
     return section.follow_folders and may_follow(section, name) and not is_followed(section)
 
 
-def begin_to_follow(section: FolderDataset, name: str, results: Path, *, dry_run: bool) -> None:
+def begin_to_follow(section: FolderDataset, name: str, *, dry_run: bool) -> None:
     """Prepare a data set's table to follow the folders, with the rows that have been deleted from it.
 
     Raises:
@@ -52,7 +52,7 @@ def begin_to_follow(section: FolderDataset, name: str, results: Path, *, dry_run
             "a table of your own is never written to: add the rows yourself, or work in another folder",
         )
     if not known_clips_file(section.table).exists():
-        start_following(section, _files_of_last_run(section, results))
+        start_following(section, _files_of_last_run(section))
     elif not dry_run:
         restore_rows(section)
 
@@ -75,10 +75,9 @@ def disagreement(section: FolderDataset, name: str) -> str:
     )
 
 
-def _files_of_last_run(section: FolderDataset, results: Path) -> dict[str, SeenFile]:
+def _files_of_last_run(section: FolderDataset) -> dict[str, SeenFile]:
     """Return what the results know about the files, by their paths. Some may have moved since."""
-    known = read_known_files(section) if knows_its_files(section) else files_in_results(section, results)
-    files = (former.file for former in known.last)
+    files = (known.file for known in read_known_files(section).last)
     return {
         file.video: file for file in files if file.fingerprint or not (section.videos / file.video).exists()
     }

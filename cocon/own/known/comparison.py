@@ -34,7 +34,7 @@ class Comparison:
         new: those that the last run has not had. Some may have returned.
         gone: those that only the last run has had.
         missing: by the path of each listed file that does not exist, the place of its first row.
-        unlisted: the paths of the files that have no row.
+        rows: the rows of each file that exists, by its path.
     """
 
     settings: FolderDataset
@@ -44,7 +44,7 @@ class Comparison:
     new: list[KnownFile]
     gone: list[KnownFile]
     missing: dict[str, str]
-    unlisted: set[str]
+    rows: _RowsByPath
 
     @classmethod
     def of(cls, settings: FolderDataset, listing: Listing) -> Self:
@@ -85,8 +85,7 @@ class Comparison:
             new=[now for now in present if now.file.video not in stayed],
             gone=[known for known in absent if known.file in last_files],
             missing={path: rows[0].origin for path, rows in missing.items()},
-            # What stands in for a row has no place in the table.
-            unlisted={path for path, (row, *_) in rows_by_path.items() if row.origin in ("", str(row.path))},
+            rows=rows_by_path,
         )
 
     @property
@@ -119,7 +118,7 @@ def _partners(
             continue
         paths = {}
         for path, rows in rows_by_path.items():
-            if file := partner_of(rows[0], name, listing):
+            if file := _partner_of(rows[0], name, listing):
                 paths[path] = path_from(view.files, file)
         with reading_of(settings).applied():
             files = look_at(view.files, paths.values(), former.partners_in(name))
@@ -128,7 +127,7 @@ def _partners(
     return partners
 
 
-def partner_of(video: Video, view: str, listing: Listing) -> Path | None:
+def _partner_of(video: Video, view: str, listing: Listing) -> Path | None:
     """Return the file that a video has in an observed view, if any."""
     if view in listing.observed:
         signal = listing.observed[view].files.get(video.id)

@@ -1,21 +1,24 @@
-"""Tells clips what the :mod:`table of files <cocon.datasets.known.table>` says of them, and writes it."""
+"""Tells clips what the last run has made of their files, and stores what today's run makes of them.
 
-import os
-from collections import Counter, defaultdict
-from collections.abc import Sequence
+Later runs read that from the ledger. ``known_files.csv`` beside it shows the same to the user, so a
+spreadsheet that rewrites its hashes and times does no harm.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.known.files import KnownFiles, path_from, whole_id
-from cocon.datasets.known.ledger import files_in_results, read_known_files
-from cocon.datasets.known.recognition import look_at
-from cocon.datasets.known.table import FileRow, read_file_rows, rows_at, with_table, write_file_rows
+from cocon.datasets.known.files import KnownFile, path_from, whole_id
+from cocon.datasets.known.ledger import read_known_files, update_ledger
 from cocon.datasets.label_sets import SEPARATOR
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.manifest import TEST, VALIDATION, Video
 from cocon.errors import CoConError
-from cocon.own.known.comparison import partner_of
+from cocon.files import write_csv
+from cocon.own.known.comparison import Comparison
 from cocon.own.split.clips import Clip, Former
 from cocon.own.split.contents import Contents
 from cocon.own.split.grouping import CONTENT
@@ -28,74 +31,75 @@ _SET_ASIDE = "set aside"
 
 def with_last_run(settings: FolderDataset, clips: Sequence[Clip]) -> list[Clip]:
     """Return some clips with what the last run has made of them."""
-    if not settings.known_files:
-        return list(clips)
-    paths = [clip.video.path for clip in clips]
-    rows = rows_at(settings, paths)
-    # The ledger has the files that return, and those of a project from before the table.
-    known = read_known_files(settings) if len(rows) < len(set(paths)) else KnownFiles()
-    if not (rows or known.last):
-        known = files_in_results(settings, settings.known_files.parent)
-    in_ledger = known.at(settings.videos, paths)
+    known = read_known_files(settings)
+    files = known.at(settings.videos, (clip.video.path for clip in clips))
+    has_readings = any(file.use.grouped_by is not None for file in known.last)
     ours = {name for file in (*known.last, *known.gone) for name in (file.id, file.first_id)}
-    ours.update(clip.subfolder for clip in clips)  # any other name was the user's
+    ours.update(clip.subfolder for clip in clips)
 
     def former_of(video: Video) -> Former | None:
-        name = path_from(settings.videos, video.path)
-        if row := rows.get(video.path):
-            former_id = whole_id(video) if row.file.video == name else os.path.splitext(row.file.video)[0]
-            role = row.split if row.split in (TRAIN, TEST, UNUSED) else None
-            group = row.group if row.grouped_by else ""
-            return Former(former_id, group, role, bool(row.label), row.grouped_by)
-        file = in_ledger.get(video.path)
-        if use := known.missing.get(name) or (file and file.use):
-            former_id = file.id if file else whole_id(video)
-            group = use.group if rows or use.group in ours or use.group == former_id else ""
-            role = use.role if len(use.roles) == 1 else None
-            return Former(former_id, group, role, bool(use.labels), (CONTENT,) if rows else None)
-        return None
+        file = files.get(video.path)
+        use = known.missing.get(path_from(settings.videos, video.path)) if known.missing else None
+        if not (use := use or (file and file.use)):
+            return None
+        former_id = file.id if file else whole_id(video)
+        role = use.role if len(use.roles) == 1 and use.role != VALIDATION else None
+        grouped_by = (CONTENT,) if use.grouped_by is None and has_readings else use.grouped_by
+        # Where no readings were noted, any name but ours was the user's.
+        is_guessed = use.group in ours or use.group == former_id if grouped_by is None else bool(grouped_by)
+        return Former(former_id, use.group if is_guessed else "", role, bool(use.labels), grouped_by)
 
     return [clip._replace(former=former_of(clip.video)) for clip in clips]
 
 
-def note_file_rows(settings: FolderDataset, listing: Listing) -> None:
-    """Write the table of a listing, unless the results are read-only."""
-    if not settings.known_files:
-        return
-    _, table = with_table(settings.known_files)
-    videos = listing.rows
-    parts_by_name = defaultdict(list)
-    original_of = {}
-    for video, original in zip(videos, Contents(settings, videos).originals, strict=True):
-        for file in _files_of(video):
-            name = path_from(settings.videos, file)
-            parts_by_name[name].append(video)
-            original_of[name] = (
-                path_from(settings.videos, _files_of(videos[original])[0]) if file == video.path else ""
-            )
-    family_sizes = Counter(original_of.values())
-    partly_set_aside = {range_of(name)[0] for name in listing.set_aside} - listing.set_aside
+def note_known_files(comparison: Comparison, listing: Listing, results: Path) -> None:
+    """Store today's files, given the folder of the data set's results. Read-only results are no error."""
+    settings = comparison.settings
+    assert settings.known_files is not None
+    families = _families(settings, listing.rows)
+    files = [replace(known, family=families.get(known.file.video, "")) for known in comparison.today.last]
+    update_ledger(settings, results, files=replace(comparison.today, last=tuple(files)))
 
-    rows = []
-    for seen in look_at(settings.videos, parts_by_name, (row.file for row in read_file_rows(settings))):
-        parts = parts_by_name[seen.video]
-        first = parts[0]
-        roles = {split: {_role(part, split, listing) for part in parts} for split in first.splits}
-        if whole_id(first) in partly_set_aside:
-            roles["1"].add(_SET_ASIDE)
-        splits = {f"split_{split}": SEPARATOR.join(sorted(of_parts)) for split, of_parts in roles.items()}
-        split = splits.pop("split_1", "")
-        files = {view: partner_of(first, view, listing) for view in settings.observed}
-        partners = {view: str(file) for view, file in files.items() if file}
-        label = SEPARATOR.join(sorted({part.label for part in parts} - {""}))
-        family = original_of[seen.video] if family_sizes[original_of[seen.video]] > 1 else ""
-        rows.append(FileRow(seen, label, first.group, first.grouped_by, family, split, splits | partners))
+    divided = {range_of(name)[0] for name in listing.set_aside} - listing.set_aside
+    rows = [
+        _row(settings, known, comparison.rows[known.file.video], listing, is_divided=known.id in divided)
+        for known in files
+    ]
+    columns = dict.fromkeys(column for row in rows for column in row)
     with suppress(CoConError, OSError):
-        write_file_rows(table, rows)
+        write_csv(settings.known_files.with_suffix(".csv"), rows, list(columns))
 
 
-def _files_of(video: Video) -> Sequence[Path]:
-    return Footage.of(video.location).files
+def _families(settings: FolderDataset, videos: Sequence[Video]) -> dict[str, str]:
+    """Return the first of its copies for each whole file that has any, by their paths from the folder."""
+    originals = {}
+    for video, first in zip(videos, Contents(settings, videos).originals, strict=True):
+        if Footage.of(video.location).is_file:
+            originals[path_from(settings.videos, video.path)] = path_from(settings.videos, videos[first].path)
+    sizes = Counter(originals.values())
+    return {path: original for path, original in originals.items() if sizes[original] > 1}
+
+
+def _row(
+    settings: FolderDataset, known: KnownFile, parts: Sequence[Video], listing: Listing, *, is_divided: bool
+) -> dict[str, object]:
+    """Return the cells of a file, given its rows, and whether a part of its time is set aside."""
+    file, use = known.file, known.use
+    row: dict[str, object] = {"video": file.video, "label": _cell(use.labels), "group": use.group}
+    row |= {"grouped_by": " ".join(use.grouped_by or ()), "family": known.family}
+    for split in parts[0].splits:
+        roles = {_role(part, split, listing) for part in parts}
+        if is_divided and split == "1":
+            roles.add(_SET_ASIDE)
+        row["split" if split == "1" else f"split_{split}"] = _cell(roles)
+    for view, source in settings.observed.items():
+        if source.files:
+            row[view] = source.files / known.partners[view].video if view in known.partners else ""
+    return row | {"hash": file.fingerprint, "size": file.size, "modified": file.modified}
+
+
+def _cell(values: Iterable[str]) -> str:
+    return SEPARATOR.join(sorted(values))
 
 
 def _role(video: Video, split: str, listing: Listing) -> str:

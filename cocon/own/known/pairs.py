@@ -3,9 +3,9 @@
 from collections.abc import Collection
 from pathlib import Path
 
-from cocon.config.schema import Dataset
+from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.known.files import path_from
-from cocon.datasets.known.ledger import knows_its_files, read_known_files
+from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.known.recognition import look_at, recognise
 
 
@@ -23,7 +23,7 @@ def known_pairs(
     folder = settings.observed[view].files
     known = read_known_files(settings)
     former = known.partners_in(view)
-    if not former or not folder or not knows_its_files(settings):
+    if not former or not folder or not isinstance(settings, FolderDataset):
         return {}
     by_name = {path_from(folder, file): file for file in files}
     positions = recognise(look_at(folder, by_name, former), former)

@@ -111,7 +111,9 @@ def _refuse_unlisted_held_out(comparison: Comparison) -> None:
     moved = [now for then, now in comparison.pairs if then.file.video != now.file.video]
     for now in (*moved, *comparison.new):
         path = now.file.video
-        if path in comparison.unlisted and now.use.role == TRAIN and (then := held_out.get(now.file.content)):
+        row = comparison.rows[path][0]
+        is_unlisted = row.origin in ("", str(row.path))  # what stands in for a row has no place in the table
+        if is_unlisted and now.use.role == TRAIN and (then := held_out.get(now.file.content)):
             raise DatasetError(
                 f"{path} has no row in {comparison.settings.table} and would be trained on, but it was held "
                 f"out as {then.file.video}",
@@ -124,17 +126,21 @@ def _refuse_exchanged_rows(comparison: Comparison) -> None:
     settings = comparison.settings
     if not settings.table or is_followed(settings) or not comparison.knows_former_rows:
         return
-    use_by_path = {known.file.video: known.use for known in comparison.former.last}
+    said_by_path = {known.file.video: _said_of(known) for known in comparison.former.last}
     moves = {}
     for then, now in comparison.pairs:
-        is_used_alike = then.use._replace(group="") == now.use._replace(group="")
-        if not is_used_alike and now.use == use_by_path.get(now.file.video):
+        if _said_of(then) != _said_of(now) == said_by_path.get(now.file.video):
             moves[then.file.video] = now.file.video
     if moves:
         raise DatasetError(
             f"{settings.table} would give files the labels or splits of others, since {_in_words(moves)}",
             f"{_hint(moves)}; if the rows are right as they are, {_IF_MEANT}",
         )
+
+
+def _said_of(known: KnownFile) -> tuple[object, ...]:
+    """Return what its rows say about a file, but for its group, which may be named after its path."""
+    return known.use.labels, known.use.roles, known.use.times
 
 
 def _refuse_exchanged_partners(view: str, comparison: Comparison) -> None:

@@ -59,7 +59,7 @@ def _are_divided(rows: Sequence[Video], waiting: Collection[str], new: Collectio
 
 def last_choice(settings: FolderDataset, rows: Sequence[Video]) -> tuple[set[str], set[str]]:
     """Return today's ids of the files and ranges that the last run has set aside, and those of new files."""
-    known = read_known_files(settings)
+    known = read_known_files(settings) if knows_its_files(settings) else KnownFiles()
     former = _recognised(settings, known, rows)
     names = set(map(whole_id, rows))
     return {name for name in _followed(known, former) if range_of(name)[0] in names}, names - former.keys()

@@ -13,7 +13,7 @@ from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.digests import Digests
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import digest_of, fingerprint_of
-from cocon.datasets.known.table import read_file_rows
+from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.manifest import Video
 from cocon.datasets.scenes import distinct_scenes
 from cocon.errors import DatasetError
@@ -38,7 +38,7 @@ class Contents:
     """The contents of the files of some clips or recordings, and of their other modalities.
 
     A file is read when the first question needs it, and only if no earlier listing has read it. The copies
-    among known files are taken from the project's table.
+    among known files are taken from the project's ledger.
 
     Args:
         settings: the data set, which tells the other modalities, if there is one.
@@ -189,15 +189,16 @@ class Contents:
         return keys
 
     def _noted_families(self) -> dict[str, str]:
-        """Return the family of each video that the project's table has, unless its content has changed."""
-        rows = {os.path.abspath(self._folder / row.file.video): row for row in read_file_rows(self._settings)}
+        """Return the family of each video that the last run has had, unless its content has changed."""
+        last = read_known_files(self._settings).last
+        by_path = {os.path.abspath(self._folder / known.file.video): known for known in last}
         families = {}
         for file in self._parts:
-            row = rows.get(os.path.abspath(file))
-            if row and not self._is_signal(file):
-                content = f"{row.file.fingerprint}-{row.file.size}"
+            known = by_path.get(os.path.abspath(file))
+            if known and known.family is not None and not self._is_signal(file):
+                content = f"{known.file.fingerprint}-{known.file.size}"
                 if self._content_of.get(file, content) == content:
-                    families[file] = row.family or row.file.video
+                    families[file] = known.family or known.file.video
         return families
 
     def _is_signal(self, file: str) -> bool:

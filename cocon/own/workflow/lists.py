@@ -9,14 +9,14 @@ from functools import cache
 import numpy as np
 
 from cocon.config.schema import Config, Dataset, FolderDataset
-from cocon.datasets.frame_folders import review_numbering
-from cocon.datasets.known.files import KnownFiles
+from cocon.datasets.frame_folders import reading_of, review_numbering
 from cocon.datasets.known.ledger import knows_its_files, read_known_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, videos_of
 from cocon.datasets.splits import role_in
 from cocon.errors import DatasetError
 from cocon.own.known.comparison import Comparison
+from cocon.own.known.file_table import note_known_files
 from cocon.own.known.refusals import refuse_former_names
 from cocon.own.split.account import groups_in_words
 from cocon.own.split.contents import Contents
@@ -65,15 +65,20 @@ class OwnLists(VideoLists):
             refuse_former_names(comparison)
             self.comparisons[dataset] = comparison
 
-    def _files_to_note(self, dataset: str, times: ResultTimes) -> KnownFiles | None:
-        settings = self.config.datasets[dataset]
-        if not knows_its_files(settings):
-            return None
+    def note_files(self, dataset: str, times: ResultTimes) -> None:
+        """Store the notes on the videos, and let the manifests follow their folder if that has moved."""
+        comparison = self.comparisons.get(dataset)
+        if comparison and comparison.today.folder != comparison.former.folder:
+            follow_moved_folder(self.config.results / dataset, self.listing(dataset), times)
+        super().note_files(dataset, times)
+
+    def note_uses(self, dataset: str) -> None:
+        """Store what each file of a folder that has been :attr:`listed` is used for."""
+        settings = self.listed[dataset]
         listing = self.listing(dataset)
-        comparison = self.comparisons.get(dataset) or Comparison.of(settings, listing)
-        if comparison.today.folder != comparison.former.folder:
-            follow_moved_folder(self.config.results / dataset, listing, times)
-        return comparison.today
+        with reading_of(settings).applied():
+            comparison = self.comparisons.get(dataset) or Comparison.of(settings, listing)
+            note_known_files(comparison, listing, self.config.results / dataset)
 
     def _find_relatives(self, dataset: str, source: str) -> Relatives:
         """Return the relation among the clips of a data set, and those that its encoders are from."""

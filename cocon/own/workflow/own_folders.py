@@ -15,7 +15,6 @@ from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.unlabelled import takes_any_table
 from cocon.own.folder.followed_table import TableUpdate
 from cocon.own.folder.following import is_followed
-from cocon.own.known.file_table import note_file_rows
 from cocon.own.known.refusals import refuse_likely_mistakes
 from cocon.own.split.account import refuse_without_test
 from cocon.own.workflow.lists import OwnLists
@@ -135,9 +134,8 @@ class OwnFolders(Follower):
 
     def save(self) -> None:
         """Store what each file is, and which clips each pretraining has, so that later runs tell changes."""
-        for dataset, section in self._listed_folders():
-            with reading_of(section).applied():
-                note_file_rows(section, self._lists.listing(dataset))
+        for dataset, _ in self._listed_folders():
+            self._lists.note_uses(dataset)
         dag = self._workflow.dag
         for dataset in self._reruns.datasets:
             if not os.path.exists(self._project.paths.training_videos(dataset)):

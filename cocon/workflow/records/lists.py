@@ -31,7 +31,6 @@ from cocon.datasets.identity import (
     tracked,
     training_of,
 )
-from cocon.datasets.known.files import KnownFiles
 from cocon.datasets.known.ledger import update_ledger
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
@@ -250,15 +249,10 @@ class VideoLists:
         original = self.config.original_of(dataset)
         settings = self.config.datasets[original]
         listing = self.listing(original)
-        results = self.config.results / dataset
-        files = self._files_to_note(dataset, times) if dataset == original else None
         for origin in ("", *listing.second_videos):
             self._states_by_path(original, origin)
-        update_ledger(settings, results, self._fingerprints(original).notes_of_today(), files)
-
-    def _files_to_note(self, dataset: str, times: ResultTimes) -> KnownFiles | None:
-        """Return what each file is used for, if the next run needs that."""
-        return None
+        notes = self._fingerprints(original).notes_of_today()
+        update_ledger(settings, self.config.results / dataset, notes=notes)
 
     def changed_files(self, dataset: str, table: str = "") -> str:
         """Name the videos that have other content than in the manifest; "" if there are none.

@@ -12,8 +12,8 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.listing import Listing
 from cocon.datasets.registry import listing_of
 from cocon.own.folder.followed_table import TableUpdate, start_following
-from cocon.own.known.file_table import note_file_rows
 from cocon.own.setup.new_table import write_table_of_folder
+from cocon.own.workflow.lists import OwnLists
 from cocon.workflow.project import Project
 from tests.inference.project import write_video
 
@@ -117,7 +117,8 @@ class SmallProject:
         if self.kind == FOLDERS:
             TableUpdate(self.section).write()
         self.project.lists.note_files("mine", self.project.times)
-        note_file_rows(self.section, planned)
+        assert isinstance(self.project.lists, OwnLists)
+        self.project.lists.note_uses("mine")
         of_job = listing_of(self.section)
         assert (of_job.videos, of_job.second_videos) == (planned.videos, planned.second_videos)
         return of_job

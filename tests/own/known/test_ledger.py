@@ -1,11 +1,12 @@
 """One file holds what runs know about the files of a data set."""
 
+import re
 from pathlib import Path
 
 import pytest
 
 from cocon.datasets.known.ledger import read_known_files, read_ledger, read_notes
-from tests.own.known.projects import OWN_TABLE, SmallProject
+from tests.own.known.projects import OWN_TABLE, WITHOUT_SPLIT, SmallProject
 
 
 def contents_of(results: Path) -> dict[str, bytes]:
@@ -29,6 +30,22 @@ def test_the_uses_go_where_the_settings_say(tmp_path: Path) -> None:
     assert ":run/0" in read_notes(results).videos
     (results / "known_files.json").unlink()
     assert len(read_known_files(project.section).last) == 10
+
+
+def test_a_ledger_outside_the_results_leaves_the_files_beside_it_alone(tmp_path: Path) -> None:
+    (tmp_path / "fingerprints.json").write_text("mine")
+    SmallProject(tmp_path, OWN_TABLE, known_files=str(tmp_path / "elsewhere.json"))
+    assert (tmp_path / "fingerprints.json").read_text() == "mine"
+
+
+def test_a_spreadsheet_that_saves_the_table_of_files_changes_nothing(tmp_path: Path) -> None:
+    project = SmallProject(tmp_path, WITHOUT_SPLIT)
+    videos = project.run().videos
+    table = tmp_path / "results/mine/known_files.csv"
+    written = table.read_text()
+    table.write_text(re.sub(r"\d{19}", "1.6E+18", written).replace(",", ";"))
+    assert project.run().videos == videos
+    assert table.read_text() == written
 
 
 @pytest.mark.parametrize("content", [b"", b"[]", b'{"version": 2}', b'{"last": 5}', b"\xff\xfe\x00"])

@@ -1,12 +1,12 @@
 """A machine that has a project's results, but not its videos, lists what the first machine has listed."""
 
 import csv
+import json
 import shutil
 from pathlib import Path
 
 import pytest
 
-from cocon.datasets.known.table import read_file_rows
 from cocon.files import absent_videos
 from tests.own.known.projects import KINDS, OWN_TABLE, RECORDINGS, SmallProject
 
@@ -28,16 +28,30 @@ def edit_row(project: SmallProject, video: str, **cells: str) -> None:
         writer.writerows(rows)
 
 
-@pytest.mark.parametrize("has_table_of_files", [True, False], ids=["today", "earlier release"])
+def table_of_files(project: SmallProject) -> list[dict[str, str]]:
+    with (project.root / "results/mine/known_files.csv").open(newline="") as file:
+        return list(csv.DictReader(file))
+
+
+def forget_readings_and_families(ledger: Path) -> None:
+    """Leave the ledger that 0.21.0 has written."""
+    stored = json.loads(ledger.read_text())
+    for known in stored["files"]["last"]:
+        del known["family"], known["use"][4:]
+    ledger.write_text(json.dumps(stored))
+    ledger.with_suffix(".csv").unlink()
+
+
+@pytest.mark.parametrize("is_of_today", [True, False], ids=["today", "earlier release"])
 @pytest.mark.parametrize("kind", KINDS)
-def test_the_lists_stay_the_same(tmp_path: Path, kind: str, has_table_of_files: bool) -> None:
+def test_the_lists_stay_the_same(tmp_path: Path, kind: str, is_of_today: bool) -> None:
     project = SmallProject(tmp_path, kind)
     then = project.run()
     states = project.project.lists.files("mine")
-    uses = [(row.file.video, *row[1:]) for row in read_file_rows(project.section)]
+    table = table_of_files(project)
     leave_the_videos_behind(project)
-    if not has_table_of_files:
-        (tmp_path / "results/mine/known_files.csv").unlink()
+    if not is_of_today:
+        forget_readings_and_families(tmp_path / "results/mine/known_files.json")
 
     for _ in range(2):
         now = project.run()
@@ -47,7 +61,14 @@ def test_the_lists_stay_the_same(tmp_path: Path, kind: str, has_table_of_files: 
         assert now.second_videos == then.second_videos
         assert now.observed["imu"].files == then.observed["imu"].files
         assert project.project.lists.files("mine") == states
-        assert [(row.file.video, *row[1:]) for row in read_file_rows(project.section)] == uses
+        assert table_of_files(project) == table
+
+
+def test_the_ledger_may_lie_outside_the_results(tmp_path: Path) -> None:
+    project = SmallProject(tmp_path, OWN_TABLE, known_files=str(tmp_path / "mine.json"))
+    videos = project.run().videos
+    leave_the_videos_behind(project)
+    assert project.run().videos == videos
 
 
 @pytest.mark.parametrize("kind", KINDS)
