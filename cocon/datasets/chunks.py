@@ -8,8 +8,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from cocon.datasets.manifest import Video
-from cocon.files.absent_times import at_rate
-from cocon.files.absent_videos import measured
+from cocon.files.measurements import measured
 from cocon.shards.format import FileState
 from cocon.signals.recordings import signal_at
 from cocon.video import Span, VideoError, duration, picture_delay, picture_start
@@ -26,7 +25,7 @@ def extent_of(path: Path) -> Span | None:
     if file := signal_at(path):
         return file.extent
     measure = partial(_extent, path.absolute(), FileState.of(path), current_reading())
-    ends = measured(path, f"length{at_rate()}", measure)
+    ends = measured(path, "length", measure, by_rate=True)
     return Span(*ends) if ends else None
 
 

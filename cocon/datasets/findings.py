@@ -27,10 +27,8 @@ from cocon.datasets.split_checks import check_labels, divided_groups, untested_c
 from cocon.datasets.splits import evaluated_splits, pretraining_splits, pretraining_videos
 from cocon.datasets.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.errors import DatasetError
-from cocon.files.absent_videos import stands_in
-from cocon.files.videos import left_out_in_words, videos_below
+from cocon.files.videos import exists, is_elsewhere, left_out_in_words, videos_below
 from cocon.registry.forms import CLIPS
-from cocon.shards.format import FileState
 from cocon.shards.ranges import chunk_of
 from cocon.text.words import listed, look_alike
 from cocon.video import Footage
@@ -511,9 +509,7 @@ def without_file(videos: Sequence[Video]) -> list[Video]:
 
 def _has_its_files(location: str) -> bool:
     """Return whether a path that no folder lists is a region or several files that exist, or is elsewhere."""
-    if "#" not in location:
-        return stands_in(location)
-    return FileState.of(Path(location)).known or all(map(stands_in, Footage.of(location).files))
+    return ("#" in location or is_elsewhere(location)) and all(map(exists, Footage.of(location).files))
 
 
 def _same_files(videos: Sequence[Video]) -> list[list[Video]]:

@@ -17,13 +17,15 @@ from cocon.datasets.manifest import TRAIN, Video, read_manifest
 from cocon.datasets.splits import (
     role_in,
 )
-from cocon.files import absent_videos
 from cocon.files.sampled_hash import files_of_video, sampled_hash, whole_hash
 from cocon.shards.format import FileState
 from cocon.video.reading import Reading
 
 Identity = dict[str, Any]
 """What identifies some videos: their number, and fingerprints of their rows and of their files."""
+
+#: The fingerprints of videos on another machine, by absolute path; see :mod:`cocon.datasets.known.recall`.
+recorded_fingerprints: dict[str, str] = {}
 
 
 def tracked(settings: Dataset) -> bool:
@@ -38,10 +40,10 @@ def states_of(videos: Iterable[Video], reading: Reading) -> dict[str, FileState]
 
 
 def fingerprint_of(path: Path) -> str:
-    """Return the :func:`~cocon.files.sampled_hash.sampled_hash` of a video. A process reads each once."""
-    if absent_videos.is_absent(path):
-        return absent_videos.fingerprints.get(os.path.abspath(path), "")
-    return _sampled_hash(os.path.abspath(path), FileState.on_disk(path))
+    """Return a video's :func:`~cocon.files.sampled_hash.sampled_hash`, read once; "" if it has no bytes."""
+    state = FileState.on_disk(path)
+    absolute = os.path.abspath(path)
+    return _sampled_hash(absolute, state) if state.size else recorded_fingerprints.get(absolute, "")
 
 
 def digest_of_video(path: Path) -> str:

@@ -11,8 +11,8 @@ from pkgutil import resolve_name
 from typing import Any
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.elsewhere import look_for_videos
 from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.known.recall import look_for_videos
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
 from cocon.datasets.public.chosen_classes import check_names, videos_of_classes

@@ -17,7 +17,7 @@ from cocon.datasets.known.original_times import OF_SHARDS, folder_of_shard
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.datasets.precomputed import with_precomputed
-from cocon.files.absent_videos import is_absent
+from cocon.files.videos import is_elsewhere
 
 
 def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards: Iterable[int]) -> None:
@@ -29,7 +29,7 @@ def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards
         listing: its videos.
         shards: the numbers of the shards that are about to be extracted.
     """
-    if isinstance(settings, FolderDataset) and is_absent(settings.videos):
+    if isinstance(settings, FolderDataset) and is_elsewhere(settings.videos):
         remove_shard_lists(results)  # only the notes of all videos can stand in for their folder
         return
     videos_by_shard = defaultdict(list)

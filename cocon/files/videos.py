@@ -1,13 +1,12 @@
-"""Finds the videos among the files of a folder."""
+"""Finds the videos among the files of a folder. For one on another machine, the last run's record answers."""
 
 import os
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path, PurePath
 
 from cocon.errors import DatasetError
-from cocon.files.absent_videos import absent_below, is_absent
 from cocon.files.addresses import SCHEME, Address, without_secrets
 from cocon.files.file_managers import is_hidden
 from cocon.files.read_once import open_cache
@@ -33,6 +32,31 @@ _DOWNLOAD = re.compile(
 #: Matches USER:PASSWORD@HOST/PATH, which is an address without its scheme.
 _WITHOUT_SCHEME = re.compile(r"[^/\\:]+:[^/\\]+@(?P<location>[\w.-]+(:\d+)?)/.*")
 
+#: For each folder that this process has listed: the files of the last run if it is on another machine, and
+#: else none. All paths are absolute. :mod:`cocon.datasets.known.recall` fills it.
+recorded_files: dict[str, Collection[str]] = {}
+
+
+def is_elsewhere(path: Path | str) -> bool:
+    """Return whether a path is a folder that is on another machine, or lies in one."""
+    folders = [os.path.join(folder, "") for folder, files in recorded_files.items() if files]
+    return bool(folders) and os.path.join(os.path.abspath(path), "").startswith(tuple(folders))
+
+
+def is_folder(path: Path) -> bool:
+    """Return whether a path is a folder of videos, here or on another machine."""
+    return path.is_dir() or is_elsewhere(path)
+
+
+def exists(path: Path | str) -> bool:
+    """Return whether a file exists, here or on another machine."""
+    return os.path.exists(path) or any(os.path.abspath(path) in files for files in recorded_files.values())
+
+
+def lexists(path: Path | str) -> bool:
+    """Return whether a path :func:`exists`, or is a link that leads nowhere."""
+    return exists(path) or os.path.islink(path)
+
 
 def videos_below(
     folder: Path, *, all_formats: bool = True, left_out: list[Path] | None = None
@@ -41,15 +65,16 @@ def videos_below(
 
     Hidden files are skipped, and links are followed. A folder of numbered pictures is one video. If there is
     an ``a.mp4``, then ``a.h264``, ``a.gif`` and the pictures in ``a/`` count as copies of it and are skipped.
-    A folder that is on another machine has the videos that it had in the last run.
 
     Args:
         folder: the folder to search.
         all_formats: whether to accept all that the decoder reads, or only :data:`VIDEO_SUFFIXES`.
         left_out: a list that receives the skipped paths, except hidden ones.
     """
-    if is_absent(folder):
-        yield from absent_below(folder)
+    if is_elsewhere(folder):
+        root = os.path.abspath(folder)
+        files = map(Path, set().union(*recorded_files.values()))
+        yield from sorted(folder / file.relative_to(root) for file in files if file.is_relative_to(root))
         return
     walks: dict[object, list[tuple[Path, bool]]] = open_cache()  # a run goes through a folder once
     key = os.getcwd(), folder, all_formats
@@ -73,7 +98,7 @@ def _walk(folder: Path, above: frozenset[str], all_formats: bool) -> Iterator[tu
     }
     for entry in entries:
         path = folder / entry.name
-        if not _is_folder(entry):
+        if not _leads_to_folder(entry):
             is_video = entry.name.lower().endswith(VIDEO_SUFFIXES) or (
                 all_formats and path.stem not in video_stems and _can_be_decoded(path)
             )
@@ -97,7 +122,7 @@ def is_picture_folder(path: Path) -> bool:
     return bool(numbered_pictures(path))
 
 
-def _is_folder(entry: os.DirEntry[str]) -> bool:
+def _leads_to_folder(entry: os.DirEntry[str]) -> bool:
     try:
         return entry.is_dir()
     except OSError:  # a link that leads to itself

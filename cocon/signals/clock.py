@@ -7,8 +7,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.errors import DatasetError
-from cocon.files.absent_times import frame_times
-from cocon.files.absent_videos import is_absent
+from cocon.files.measurements import frame_times
 from cocon.signals.dates import Moment
 from cocon.signals.options import DEFAULT_OPTIONS, ReadOptions
 from cocon.signals.outline import Outline, outline_of, samples_of
@@ -179,7 +178,7 @@ class SignalFile:
 
     def check_in_picture(self) -> None:
         """Raise DatasetError if its points are pixels that lie outside the picture of its video."""
-        if not (self.video and self.outline.box) or is_absent(self.video):
+        if not (self.video and self.outline.box) or not Footage.of(self.video).files[0].exists():
             return
         with open_video(Footage.of(self.video).uncropped) as reader:
             height, width = next(iter(reader)).shape[:2]

@@ -14,7 +14,7 @@ import numpy as np
 
 from cocon import video
 from cocon.errors import DatasetError
-from cocon.files import absent_times
+from cocon.files import measurements
 from cocon.files.videos import video_id
 from cocon.signals.clock import SignalFile
 from cocon.signals.finding import files_but_videos, recording_name, signal_files
@@ -90,4 +90,4 @@ def duration(path: Path) -> float:
 
 def frame_times(path: Path) -> np.ndarray:
     """Return the seconds at which a recording's N frames or samples begin and the last ends, (N + 1,)."""
-    return file.times() if (file := signal_at(path)) else absent_times.frame_times(path)
+    return file.times() if (file := signal_at(path)) else measurements.frame_times(path)

@@ -4,8 +4,8 @@ import json
 import shutil
 from pathlib import Path
 
-from cocon.datasets.elsewhere import look_for_videos
 from cocon.datasets.known.ledger import read_known_files, read_ledger, read_notes
+from cocon.datasets.known.recall import look_for_videos
 from cocon.files.videos import videos_below
 from tests.own.known.projects import OWN_TABLE, SmallProject
 from tests.own.known.test_ledger import contents_of

@@ -40,7 +40,7 @@ class VideoNotes:
         place: the working folder and the folder of the videos, from which the paths have started.
         videos: the videos of the last run.
         former: the content that each had before its present one, or before it left the data set.
-        measured: see :func:`cocon.files.absent_videos.measured`.
+        measured: see :func:`cocon.files.measurements.measured`.
     """
 
     place: list[str] = field(default_factory=list)

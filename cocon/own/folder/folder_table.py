@@ -6,8 +6,7 @@ from pathlib import Path, PurePosixPath
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import DatasetError
-from cocon.files.absent_videos import is_absent
-from cocon.files.videos import left_out_in_words, videos_below
+from cocon.files.videos import is_folder, left_out_in_words, videos_below
 from cocon.own.folder.levels import FolderLevels, Place, places_of
 from cocon.own.split.clips import Clip
 from cocon.signals.recordings import recording_id, signals_below
@@ -33,7 +32,7 @@ def clips_in_folder(folder: Path, *, left_out: list[Path] | None = None) -> list
     Raises:
         DatasetError: the folder is missing or has no videos.
     """
-    if not folder.is_dir() and not is_absent(folder):
+    if not is_folder(folder):
         raise DatasetError(f"there is no folder {folder}", "give the folder of your videos")
     left_out = [] if left_out is None else left_out
     videos = clips_below(folder, left_out=left_out)

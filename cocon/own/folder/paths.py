@@ -4,6 +4,7 @@ import os
 import unicodedata
 from pathlib import Path
 
+from cocon.files.videos import lexists
 from cocon.text.decoding import from_latin_1
 
 
@@ -12,9 +13,9 @@ def place_of(folder: Path, name: str) -> tuple[str, Path]:
 
     Kaggle's tables begin with ``/`` a path that starts from the folder.
     """
-    if "\\" in name and not os.path.lexists(folder / name):
+    if "\\" in name and not lexists(folder / name):
         name = name.replace("\\", "/")
-    if name.startswith("/") and not os.path.lexists(name) and os.path.lexists(_find_file(folder, name[1:])):
+    if name.startswith("/") and not lexists(name) and lexists(_find_file(folder, name[1:])):
         name = name[1:]
     return name, _find_file(folder, name)
 
@@ -32,9 +33,9 @@ def _find_file(folder: Path, name: str) -> Path:
         return path
     plain = from_latin_1(name)
     forms = {unicodedata.normalize(form, plain) for form in ("NFC", "NFD")} - {name}
-    if not forms or os.path.lexists(path):
+    if not forms or lexists(path):
         return path
     for form in sorted(forms):
-        if os.path.lexists(folder / form):
+        if lexists(folder / form):
             return folder / form
     return path

@@ -1,6 +1,5 @@
 """Puts the files that a data set lists today beside those of its last run."""
 
-import os
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -14,7 +13,7 @@ from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
-from cocon.files.absent_videos import stands_in
+from cocon.files.videos import exists
 from cocon.video import Footage
 
 _RowsByPath = dict[str, list[Video]]
@@ -103,7 +102,7 @@ def _rows_by_path(folder: Path, rows: Sequence[Video]) -> tuple[_RowsByPath, _Ro
     missing: _RowsByPath = defaultdict(list)
     for location, own_rows in by_location.items():
         for file in Footage.of(location).files:
-            by_path = present if os.path.exists(file) or stands_in(file) else missing
+            by_path = present if exists(file) else missing
             by_path[path_from(folder, file)] += own_rows
     return present, missing
 

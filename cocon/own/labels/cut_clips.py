@@ -12,7 +12,7 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.datasets.chunks import extent_of
 from cocon.files import from_spreadsheet_cell
-from cocon.files.videos import videos_below
+from cocon.files.videos import is_folder, videos_below
 from cocon.own.tables.columns import named, usual_column
 from cocon.text.tables import Table
 
@@ -32,7 +32,7 @@ def name_cut_files(table: Table, folder: Path, columns: Columns) -> bool:
         folder: the folder of the videos, which may lie at any depth.
         columns: the columns that the user has named.
     """
-    if not set(_TIMES) <= set(table.columns) or not folder.is_dir() or columns.start or columns.end:
+    if not set(_TIMES) <= set(table.columns) or not is_folder(folder) or columns.start or columns.end:
         return False
     named_column = named(table.columns, [columns.video]).get(columns.video)
     id_column = named_column or usual_column(table, "video") or "youtube_id"

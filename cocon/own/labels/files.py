@@ -6,8 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection
 from pathlib import Path, PurePosixPath
 
-from cocon.files.absent_videos import stands_in
-from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, video_id, videos_below
+from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, lexists, video_id, videos_below
 from cocon.own.folder.levels import role_in_name
 
 
@@ -50,8 +49,8 @@ def paths_of(names: Collection[str], folder: Path, role: str = "") -> dict[str, 
 
 
 def has_file(folder: Path, name: str) -> bool:
-    """Return whether a name is a path below a folder, which may be on another machine."""
-    return bool(name) and (os.path.lexists(folder / name) or stands_in(folder / name))
+    """Return whether a name is a path below a folder."""
+    return bool(name) and lexists(folder / name)
 
 
 def is_video(cell: str) -> bool:

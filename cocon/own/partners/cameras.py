@@ -13,8 +13,7 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.partner_names import BESIDE_COLOUR, Naming, Words, is_medium, words_in, words_of
 from cocon.datasets.stretching import last_alike, negligible_seconds
 from cocon.errors import DatasetError
-from cocon.files.absent_videos import absent_below, is_absent
-from cocon.files.videos import is_picture_folder, videos_below
+from cocon.files.videos import exists, is_folder, is_picture_folder, videos_below
 from cocon.signals.clock import MISCOUNTED_FRAMES
 from cocon.video import Footage, Span, VideoError, frame_times
 from cocon.video.opening import has_second_track
@@ -30,11 +29,10 @@ _SAME_END = 2.0
 
 def video_files(view: str, folder: Path) -> list[Path]:
     """Return the videos in the folder of a view. Raises DatasetError if it is missing."""
-    if is_absent(folder):
-        return absent_below(folder) or [folder]
-    if not folder.exists():
+    if not (is_folder(folder) or exists(folder)):
         raise DatasetError(f"there is no folder {folder} for the view '{view}'", "correct its path")
-    return [folder] if folder.is_file() or is_picture_folder(folder) else list(videos_below(folder))
+    is_one_video = folder.is_file() or (folder.is_dir() and is_picture_folder(folder))
+    return [folder] if is_one_video else list(videos_below(folder))
 
 
 def holds_view(video: Path, view: str) -> bool:

@@ -4,7 +4,7 @@ import contextlib
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from itertools import takewhile
 from pathlib import Path
 
@@ -14,14 +14,11 @@ from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
 from cocon.datasets.stretching import Stretch, last_alike, negligible_seconds
 from cocon.errors import DatasetError
-from cocon.files.absent_times import frame_times
-from cocon.files.absent_videos import measured
+from cocon.files.measurements import frame_times, has_guessed_times, timestamps_of
 from cocon.signals.clock import MISCOUNTED_FRAMES, SignalFile
 from cocon.signals.dates import Moment
 from cocon.signals.signal import Signal
 from cocon.video import Span, VideoError
-from cocon.video.sequence import has_guessed_times, has_timestamps
-from cocon.video.series import clock_times, numbered_pictures
 
 #: Rows per second of a file that has no clock, and whose video cannot be read.
 _ASSUMED_RATE = 30
@@ -49,7 +46,7 @@ def place_signals(by_view: FilesByView, videos: Sequence[Video], *, are_clips: b
         main = next((file for file in files.values() if file.path == video.path), None)
         if not main:
             files = {view: replace(file, video=video.path) for view, file in files.items()}
-            if files and (timestamps := measured(video.path, "timestamps", partial(_timestamps, video.path))):
+            if files and (timestamps := timestamps_of(video.path)):
                 files = {view: _placed_by_timestamps(file, timestamps) for view, file in files.items()}
         place = _on_clip if are_clips else _on_recording
         for view, file in place(files, video, main).items():
@@ -204,7 +201,7 @@ class ClipFile(SignalFile):
         if self.stretch == "never":
             return False
         with self.reading.applied():
-            if self.video and _has_guessed_times(self.video) and not self.has_row_per_frame:
+            if self.video and has_guessed_times(self.video) and not self.has_row_per_frame:
                 return True
         clip_seconds = self.whole.end - self.whole.start
         if self.outline.clock or self.has_row_per_frame:
@@ -347,12 +344,3 @@ def _check_may_end_apart(file: SignalFile, view: str, recording: Path, end: floa
             "check its rate or the unit of its times; if it does begin or end at a different time, "
             f"{offset_hint(view)}",
         )
-
-
-def _timestamps(video: Path) -> list[float]:
-    """Return the times in the names of a video's pictures, if it is read by them."""
-    return list(clock_times(numbered_pictures(video))) if has_timestamps(video) else []
-
-
-def _has_guessed_times(video: Path) -> bool:
-    return measured(video, "kind", partial(has_guessed_times, video))

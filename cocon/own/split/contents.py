@@ -18,7 +18,6 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.scenes import distinct_scenes
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
-from cocon.files.absent_videos import is_absent
 from cocon.own.split.comparing import Comparer
 from cocon.own.split.links import connected
 from cocon.own.split.looks import Look
@@ -182,7 +181,7 @@ class Contents:
             elif file in decoded:
                 content = original_of[content]
             elif not content:
-                content = fingerprint_of(Path(file)) if is_absent(file) else ""
+                content = "" if os.path.exists(file) else fingerprint_of(Path(file))
             elif contents[content] > 1 and self._shows_nothing(file):
                 content = ""
             keys[file] = [(content,)] if content else []

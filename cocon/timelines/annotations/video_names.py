@@ -10,8 +10,7 @@ from itertools import takewhile
 from pathlib import Path
 
 from cocon.errors import DatasetError
-from cocon.files.absent_videos import stands_in
-from cocon.files.videos import videos_below
+from cocon.files.videos import lexists, videos_below
 from cocon.signals.finding import recording_name
 from cocon.signals.recordings import signal_at, signals_below
 from cocon.text.decoding import from_latin_1
@@ -101,8 +100,7 @@ class VideoNames:
         for form in (name, name.replace("\\", "/")):
             below = os.path.relpath(self.folder / form, self.folder)
             files = Footage.of(self.folder / below).files
-            is_there = all(os.path.lexists(file) or stands_in(file) for file in files)
-            if below.split("/")[0] not in (".", "..") and is_there:
+            if below.split("/")[0] not in (".", "..") and all(map(lexists, files)):
                 # A tracker's csv file stands for the newer h5 file that is read in its place.
                 corrected = Path(below).with_suffix(".h5")
                 return str(corrected) if signal_at(self.folder / corrected) else below

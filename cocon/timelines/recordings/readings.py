@@ -2,14 +2,12 @@
 
 import math
 import os
-from collections.abc import Sequence
-from functools import partial
 from itertools import pairwise
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
 from cocon.errors import DatasetError
-from cocon.files.absent_videos import measured
+from cocon.files.measurements import file_starts
 from cocon.files.read_once import open_cache
 from cocon.own.labels.table import only_seems_to_have_times
 from cocon.own.tables.layout import layout_to_train
@@ -17,7 +15,6 @@ from cocon.timelines.annotations.layout import LaidOut
 from cocon.timelines.annotations.read import Reading, read_annotations
 from cocon.video import Footage, VideoError
 from cocon.video.reading import current_reading
-from cocon.video.source import file_starts
 
 
 def annotations_of(settings: FolderDataset) -> Reading | None:
@@ -64,9 +61,7 @@ def _laid_out(folder: Path) -> list[LaidOut]:
         name = os.path.relpath(video.path, folder)
         files = [os.path.relpath(file, folder) for file in Footage.of(video.path).files]
         try:
-            starts: Sequence[float] = (0.0, math.inf)
-            if len(files) > 1:
-                starts = measured(video.path, "starts of files", partial(file_starts, video.path))
+            starts = file_starts(video.path) if len(files) > 1 else (0.0, math.inf)
         except VideoError as error:
             raise DatasetError(f"{video.origin}: {error.message}", "correct its row, or delete it") from None
         times = dict(zip(files, pairwise(starts), strict=True))

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.files.absent_videos import measured
+from cocon.files.measurements import measured
 from cocon.registry.protocols import STEP
 from cocon.shards.format import FileState
 from cocon.signals.recordings import signal_at

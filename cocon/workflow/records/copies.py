@@ -6,7 +6,7 @@ from cocon.datasets.identity import digest_of_video, fingerprint_of
 from cocon.datasets.known.ledger import read_notes
 from cocon.datasets.known.notes import VideoNote
 from cocon.datasets.manifest import Video
-from cocon.files import absent_videos
+from cocon.files.videos import is_elsewhere
 from cocon.shards.format import FileState, name_in_size
 from cocon.video import Footage
 from cocon.workflow.records.fingerprints import (
@@ -33,7 +33,7 @@ class Contents:
     def today(self, video: Video, origin: str = "") -> str:
         """Return the content of a video. Its file is read only if it is new or has changed."""
         notes = self._notes_of(video.id, origin)
-        if notes and absent_videos.is_absent(video.path):
+        if notes and is_elsewhere(video.path):
             return content_of_note(video.id, notes[0])
         state = FileState.on_disk(video.path)
         noted = next((note.fingerprint for note in notes if describes(note, state)), "")

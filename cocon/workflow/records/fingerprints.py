@@ -13,14 +13,15 @@ from functools import cache, cached_property
 from pathlib import Path
 
 from cocon.config.schema import Dataset
-from cocon.datasets.elsewhere import place_of_videos
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import digest_of_video, fingerprint_of
 from cocon.datasets.known.ledger import read_notes
 from cocon.datasets.known.notes import VideoNote, VideoNotes
+from cocon.datasets.known.recall import place_of_videos
 from cocon.datasets.manifest import Video
-from cocon.files import absent_videos
+from cocon.files import measurements
 from cocon.files.sampled_hash import is_sampled_whole, whole_hash
+from cocon.files.videos import is_elsewhere
 from cocon.shards.format import UNKNOWN, FileState
 from cocon.text.messages import report
 from cocon.video.precomputed import pictures_of
@@ -120,7 +121,7 @@ class Fingerprints:
         for path, noted in versions.items():
             state = on_disk[path]
             if not state.known:
-                is_kept = noted and (self._settings.published or absent_videos.is_absent(path))
+                is_kept = noted and (self._settings.published or is_elsewhere(path))
                 note = noted[0]._replace(is_gone=True) if is_kept else None
             elif same := next((note for note in noted if self._has_content(origin, path, state, note)), None):
                 note = same._replace(time=state.modified, is_gone=False)
@@ -207,7 +208,7 @@ class Fingerprints:
         files = {_file_of(os.path.abspath(path)) for paths in self._paths.values() for path in paths.values()}
         files |= set(map(os.path.dirname, files))
         measured: dict[str, dict[str, object]] = defaultdict(dict)
-        for source in (self.stored.measured, absent_videos.measurements):
+        for source in (self.stored.measured, measurements.answers):
             for path, values in source.items():
                 for name, value in values.items():
                     if _file_of(path) in files:

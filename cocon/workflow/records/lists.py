@@ -46,7 +46,7 @@ from cocon.datasets.splits import (
     with_labels_to_choose_by,
 )
 from cocon.errors import CoConError
-from cocon.files.absent_videos import is_absent
+from cocon.files.videos import is_elsewhere
 from cocon.registry.views import view_named
 from cocon.shards import Shard
 from cocon.shards.format import UNKNOWN, FileState
@@ -137,7 +137,7 @@ class VideoLists:
 
         tolerance = self.config.jobs.extract.max_failed_fraction
         self._gone[dataset] = check_videos(dataset, settings, listing.videos, tolerance, is_stored)
-        if isinstance(settings, FolderDataset) and is_absent(settings.videos):
+        if isinstance(settings, FolderDataset) and is_elsewhere(settings.videos):
             self._gone[dataset] = listing.stored
             notice = f"{settings.videos} has no videos, so the frames that are stored of them are used"
         elif gone := self._gone[dataset]:

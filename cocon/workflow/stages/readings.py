@@ -17,7 +17,7 @@ from cocon.datasets import registry
 from cocon.datasets.frame_folders import example_folder, reading_of
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.splits import pretraining_videos
-from cocon.files import absent_videos
+from cocon.files import measurements
 from cocon.text.messages import report
 from cocon.video.levels import common_levels
 from cocon.video.opening import has_second_track
@@ -85,7 +85,7 @@ def _has_own_reading(paths: list[Path], origin: str) -> bool:
     def look() -> bool:
         return bool(example_folder(paths)) or any(has_second_track(path, origin) for path in paths[:3])
 
-    return bool(paths) and absent_videos.measured(paths[0].parent, f"kind of the view {origin}", look)
+    return bool(paths) and measurements.measured(paths[0].parent, f"kind of the view {origin}", look)
 
 
 def _levels(project: Project, dataset: str, origin: str, paths: list[Path]) -> _Levels | None:

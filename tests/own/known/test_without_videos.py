@@ -2,12 +2,14 @@
 
 import csv
 import json
+import re
 import shutil
 from pathlib import Path
 
 import pytest
 
-from cocon.files import absent_videos
+from cocon.datasets.identity import recorded_fingerprints
+from cocon.files import measurements
 from tests.own.known.projects import KINDS, OWN_TABLE, RECORDINGS, SmallProject
 
 
@@ -15,8 +17,8 @@ def leave_the_videos_behind(project: SmallProject) -> None:
     """Delete the videos of both cameras, and all that this process knows about them."""
     for folder in ("videos", "side"):
         shutil.rmtree(project.root / folder)
-    absent_videos.measurements.clear()
-    absent_videos.fingerprints.clear()
+    measurements.answers.clear()
+    recorded_fingerprints.clear()
 
 
 def edit_row(project: SmallProject, video: str, **cells: str) -> None:
@@ -77,6 +79,14 @@ def test_an_edited_label_counts(tmp_path: Path, kind: str) -> None:
     leave_the_videos_behind(project)
     edit_row(project, "run/1.mp4", label="walk")
     assert [row.label for row in project.run().rows if row.path.match("run/1.mp4")] == ["walk"]
+
+
+def test_paths_that_begin_with_a_slash_still_start_from_the_folder(tmp_path: Path) -> None:
+    project = SmallProject(tmp_path, OWN_TABLE)
+    project.table.write_text(re.sub(r"(?m)^(?=run|walk)", "/", project.table.read_text()))
+    videos = project.run().videos
+    leave_the_videos_behind(project)
+    assert project.run().videos == videos
 
 
 def test_an_edited_split_counts(tmp_path: Path) -> None:

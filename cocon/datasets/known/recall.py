@@ -1,6 +1,8 @@
 """Lets a user's data set be listed on a machine that has its results, but none of its videos.
 
-A folder that has lost only some videos is not elsewhere: those have been deleted.
+The ledger then answers for the names of the files in :mod:`cocon.files.videos`, for their lengths and times
+in :mod:`cocon.files.measurements`, and for their hashes. The user's table is read as usual, so its edits
+count. A folder that has lost only some videos is not elsewhere: those have been deleted.
 """
 
 import os
@@ -8,11 +10,12 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
+from cocon.datasets.identity import recorded_fingerprints
 from cocon.datasets.known.ledger import read_ledger
 from cocon.datasets.known.notes import VideoNotes
 from cocon.errors import DatasetError
-from cocon.files import absent_videos
-from cocon.files.videos import videos_below
+from cocon.files import measurements
+from cocon.files.videos import is_folder, recorded_files, videos_below
 from cocon.video import Footage
 
 
@@ -29,11 +32,11 @@ def look_for_videos(settings: FolderDataset) -> None:
     """
     if settings.known_files and not settings.in_place_of_videos:
         folders = [os.path.abspath(folder) for folder in (settings.videos, *settings.second_cameras.values())]
-        absent_videos.files_by_folder.update(dict.fromkeys(folders, ()))  # the videos may have come back
+        recorded_files.update(dict.fromkeys(folders, ()))  # the videos may have come back
         notes = read_ledger(settings.known_files).notes
         if notes.videos and not _has_videos(settings.videos):
             _recall(notes, settings, folders)
-    if not settings.videos.is_dir() and not absent_videos.is_absent(settings.videos):
+    if not is_folder(settings.videos):
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
 
 
@@ -41,12 +44,12 @@ def _recall(notes: VideoNotes, settings: FolderDataset, folders: list[str]) -> N
     """Let the notes answer for those of some folders that have no videos, under today's paths."""
     moves = dict(zip(notes.place, place_of_videos(settings), strict=False))
     fingerprints = {_moved(note.path, moves): note.fingerprint for note in notes.videos.values()}
-    absent_videos.fingerprints.update(fingerprints)
+    recorded_fingerprints.update(fingerprints)
     for path, values in notes.measured.items():
-        absent_videos.measurements[_moved(path, moves)].update(values)
+        measurements.answers[_moved(path, moves)].update(values)
     files = {file for video in fingerprints for file in Footage.of(video).files}
     for folder in [folder for folder in folders if not _has_videos(Path(folder))]:
-        absent_videos.files_by_folder[folder] = {str(file) for file in files if file.is_relative_to(folder)}
+        recorded_files[folder] = {str(file) for file in files if file.is_relative_to(folder)}
 
 
 def _has_videos(folder: Path) -> bool:
