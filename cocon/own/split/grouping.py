@@ -56,24 +56,18 @@ def find_groups(
     chosen = readings.choose(certain, stored) if named is None else readings.completed(named, certain, stored)
     counters = [reading for reading, rank in readings.ranks.items() if rank == Rank.COUNTER]
     parts = {reading: readings.parts(reading) for reading in chosen if reading not in counters}
-    # What recurs only within a class is too weak a sign to change what a run has already guessed.
-    decisive = {name: parts[name] for name in parts if not stored or readings.crosses_classes(name)}
-    named_anew = {name: parts[name] for name in parts if name in (*decisive, *stored, SUBFOLDER)}
-    kept = _without_moved(kept, clips, labels, named_anew)
     in_force = [reading for reading in chosen if any(readings.parts(reading))]
-    is_faulty = _are_outdated(kept, clips, decisive.values()) or _cost_a_test(kept, clips, certain, labels)
     is_changed = bool(stored) and has_other_key and not _are_stored(in_force, stored)
     # Where no readings were noted, any other key may be CoCon's own account of the former groups.
     is_turned_off = not stored and named == ()
-    if is_faulty or is_changed or is_turned_off:
+    kept = _without_outdated(kept, clips, labels, readings, parts, stored)
+    if is_changed or is_turned_off or _cost_a_test(kept, clips, certain, labels):
         kept = [""] * len(clips)
 
     groups = _Groups(clips, kept, relatives)
     for reading in parts:
         groups.join_by(reading, parts[reading])
-    # A lab's camera shows the same scene in all recordings.
-    are_recordings = any(clip.video.span for clip in clips) or bool(settings and settings.untrimmed)
-    if not are_recordings and groups.has_open_ones():
+    if groups.has_open_ones() and not _are_recordings(settings, clips):
         for a, b in _scenes(groups, contents.scene_pairs(), readings.test):
             groups.join(a, b)
     may_count = named is None and set(chosen) <= {SAME_TAKE}
@@ -107,6 +101,11 @@ def _are_stored(readings: Collection[str], stored: set[str]) -> bool:
     return stored.symmetric_difference(readings) <= {SUBFOLDER, CONTENT}
 
 
+def _are_recordings(settings: FolderDataset | None, clips: Sequence[Clip]) -> bool:
+    """Return whether scenes tell nothing, since a lab's camera shows the same one in all recordings."""
+    return any(clip.video.span for clip in clips) or bool(settings and settings.untrimmed)
+
+
 def _is_news(clip: Clip) -> bool:
     """Return whether a clip has no guessed group yet, or has got a new path or its first label since."""
     former = clip.former
@@ -120,6 +119,22 @@ def _path_to_read(clip: Clip) -> str:
     location = os.fspath(clip.video.location)
     is_file = "#" not in location or Footage.of(location).is_file  # parsing would take longer than all else
     return whole_id(clip.video) if is_file else ""
+
+
+def _without_outdated(
+    kept: Sequence[str],
+    clips: Sequence[Clip],
+    labels: Sequence[Labels],
+    readings: Readings,
+    parts: Mapping[str, Sequence[str]],
+    stored: Collection[str],
+) -> list[str]:
+    """Return the ``kept`` groups that today's ``parts`` leave, given the ``stored`` readings."""
+    # What recurs only within a class is too weak a sign to change what a run has already guessed.
+    decisive = {name: parts[name] for name in parts if not stored or readings.crosses_classes(name)}
+    named_anew = {name: parts[name] for name in parts if name in (*decisive, *stored, SUBFOLDER)}
+    groups = _without_moved(kept, clips, labels, named_anew)
+    return [""] * len(clips) if _are_outdated(groups, clips, decisive.values()) else groups
 
 
 def _without_moved(

@@ -100,12 +100,13 @@ class Readings:
         self.test = QuarterTest(labels)
         are_times = all(map(is_time, set(self._subfolders) - {""}))
         self.ranks = {SUBFOLDER: Rank.OTHER if are_times else Rank.INDIVIDUAL} | self._names.readings()
+        self._parts = {SUBFOLDER: self._subfolders}
 
-    def parts(self, reading: str) -> list[str]:
+    def parts(self, reading: str) -> Sequence[str]:
         """Return the part that a reading takes from each path, or ""."""
-        if reading == SUBFOLDER:
-            return self._subfolders
-        return self.test.without_classes(self._names.parts(reading))
+        if reading not in self._parts:
+            self._parts[reading] = self.test.without_classes(self._names.parts(reading))
+        return self._parts[reading]
 
     def completed(
         self, named: Sequence[str], groups: Sequence[Hashable], trusted: Collection[str]
