@@ -7,14 +7,13 @@ from cocon.datasets.known.ledger import knows_its_files, read_known_files
 from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.listing import Listing
 from cocon.errors import ConfigError
-from cocon.own.folder.followed_table import differences_from_folders, restore_rows, start_following
+from cocon.own.folder.followed_table import restore_rows, start_following
 from cocon.own.folder.following import is_followed
 from cocon.own.folder.known_clips import known_clips_file
 from cocon.own.known.comparison import Comparison
 from cocon.own.known.refusals import refuse_former_names
 from cocon.own.workflow.changes import changes_since_last_run
 from cocon.text.terminal import printable, say
-from cocon.text.words import counted
 
 
 def may_follow(section: FolderDataset, name: str) -> bool:
@@ -55,24 +54,6 @@ def begin_to_follow(section: FolderDataset, name: str, *, dry_run: bool) -> None
         start_following(section, _files_of_last_run(section))
     elif not dry_run:
         restore_rows(section)
-
-
-def disagreement(section: FolderDataset, name: str) -> str:
-    """Return a line on how a table that could follow its folders differs from them, or "" if it does not."""
-    if is_followed(section) or not may_follow(section, name):
-        return ""
-    unlisted, missing = differences_from_folders(section)
-    differences = []
-    if unlisted:
-        differences.append(f"{counted(unlisted, 'clip')} without a row, and so without a label")
-    if missing:
-        differences.append(f"{counted(missing, 'row')} without a file")
-    if not differences:
-        return ""
-    return (
-        f"{section.table} differs from the folders in {section.videos}: {'; '.join(differences)}. "
-        "Add --follow-folders once, and the table follows them and keeps your edits."
-    )
 
 
 def _files_of_last_run(section: FolderDataset) -> dict[str, SeenFile]:

@@ -18,7 +18,7 @@ from cocon.datasets.unlabelled import takes_any_table, uses_unlabelled
 from cocon.errors import ConfigError, DatasetError
 from cocon.own.answers.clips import ClipAnswers
 from cocon.own.answers.project import ProjectAnswers
-from cocon.own.commands.run_following import disagreement
+from cocon.own.commands.run_following import may_follow
 from cocon.own.folder.folder_table import unlisted
 from cocon.own.folder.following import is_followed
 from cocon.own.partners.given_views import GivenViews
@@ -144,8 +144,12 @@ class Guide:
             for name in listing.second_videos
             for second in listing.second_videos_of(name, listing.videos)
         ]
-        if line := disagreement(section, self.name) or unlisted(section, [*listing.videos, *seconds]):
-            say(line + ("; --follow-folders restores their rows" if is_followed(section) else ""))
+        if line := unlisted(section, [*listing.videos, *seconds]):
+            if is_followed(section):
+                line += "; --follow-folders restores their rows"
+            elif may_follow(section, self.name):
+                line += ". Add --follow-folders once, and the table follows the folders and keeps your edits."
+            say(line)
         idle = [video.id for video in listing.videos if video.label and not any(video.splits.values())]
         if idle and uses_unlabelled(section) and section.evaluate_on == TEST:
             say(f"{section.table}: the labels of {named(idle)} are not used; the split 'train' uses them")

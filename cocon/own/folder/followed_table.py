@@ -10,7 +10,6 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.manifest import TEST, Video
 from cocon.files import spreadsheet_cell
-from cocon.own.folder.folder_table import clips_below
 from cocon.own.folder.following import role_in
 from cocon.own.folder.known_clips import (
     KnownClip,
@@ -63,21 +62,6 @@ def restore_rows(settings: FolderDataset) -> None:
         has_row = not listed.isdisjoint(location.video for location in clip.locations)
         clips.append(clip if has_row else replace(clip, is_gone=True))
     write_known_clips(settings.table, replace(known, clips=tuple(clips)))
-
-
-def differences_from_folders(settings: FolderDataset) -> tuple[int, int]:
-    """Count the clips in folders of classes that a table lacks, and its rows that have no file.
-
-    Both are 0 if the folders have no classes.
-    """
-    listed = _cells_by_path(settings)
-    with with_own_files(settings):
-        videos = clips_below(settings.videos)
-    places = FolderLevels.of(videos).places(videos)
-    labelled = {str(video) for video, place in zip(videos, places, strict=True) if place.label}
-    if not labelled:
-        return 0, 0
-    return len(labelled - listed.keys()), sum(not (settings.videos / path).exists() for path in listed)
 
 
 class TableUpdate:

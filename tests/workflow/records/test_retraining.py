@@ -168,9 +168,7 @@ def test_an_earlier_project_follows_its_folders_when_asked(
     Path("clips/crouch/1.mp4").unlink()
     table = Path("clips.csv").read_bytes()
     said = cocon_run(*command, "-n", status=2)
-    assert (
-        "3 clips without a row, and so without a label; 4 rows without a file. Add --follow-folders" in said
-    )
+    assert "lacks 3 videos of clips: they are used without labels. Add --follow-folders once" in said
     assert Path("clips.csv").read_bytes() == table
 
     said = cocon_run(*command, "--follow-folders", "-n")
