@@ -39,8 +39,8 @@ def with_last_run(settings: FolderDataset, clips: Sequence[Clip]) -> list[Clip]:
 
     def former_of(video: Video) -> Former | None:
         file = files.get(video.path)
-        use = known.missing.get(path_from(settings.videos, video.path)) if known.missing else None
-        if not (use := use or (file and file.use)):
+        use = known.missing.get(path_from(settings.videos, video.path), file.use if file else None)
+        if use is None:
             return None
         former_id = file.id if file else whole_id(video)
         role = use.role if len(use.roles) == 1 and use.role != VALIDATION else None
