@@ -1,6 +1,5 @@
 """Puts the files that a data set lists today beside those of its last run."""
 
-import os
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -14,7 +13,7 @@ from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
-from cocon.files.absent_videos import stands_in
+from cocon.files.videos import exists
 from cocon.video import Footage
 
 _RowsByPath = dict[str, list[Video]]
@@ -34,7 +33,7 @@ class Comparison:
         new: those that the last run has not had. Some may have returned.
         gone: those that only the last run has had.
         missing: by the path of each listed file that does not exist, the place of its first row.
-        unlisted: the paths of the files that have no row.
+        rows: the rows of each file that exists, by its path.
     """
 
     settings: FolderDataset
@@ -44,7 +43,7 @@ class Comparison:
     new: list[KnownFile]
     gone: list[KnownFile]
     missing: dict[str, str]
-    unlisted: set[str]
+    rows: _RowsByPath
 
     @classmethod
     def of(cls, settings: FolderDataset, listing: Listing) -> Self:
@@ -85,8 +84,7 @@ class Comparison:
             new=[now for now in present if now.file.video not in stayed],
             gone=[known for known in absent if known.file in last_files],
             missing={path: rows[0].origin for path, rows in missing.items()},
-            # What stands in for a row has no place in the table.
-            unlisted={path for path, (row, *_) in rows_by_path.items() if row.origin in ("", str(row.path))},
+            rows=rows_by_path,
         )
 
     @property
@@ -104,7 +102,7 @@ def _rows_by_path(folder: Path, rows: Sequence[Video]) -> tuple[_RowsByPath, _Ro
     missing: _RowsByPath = defaultdict(list)
     for location, own_rows in by_location.items():
         for file in Footage.of(location).files:
-            by_path = present if os.path.exists(file) or stands_in(file) else missing
+            by_path = present if exists(file) else missing
             by_path[path_from(folder, file)] += own_rows
     return present, missing
 
@@ -119,7 +117,7 @@ def _partners(
             continue
         paths = {}
         for path, rows in rows_by_path.items():
-            if file := partner_of(rows[0], name, listing):
+            if file := _partner_of(rows[0], name, listing):
                 paths[path] = path_from(view.files, file)
         with reading_of(settings).applied():
             files = look_at(view.files, paths.values(), former.partners_in(name))
@@ -128,7 +126,7 @@ def _partners(
     return partners
 
 
-def partner_of(video: Video, view: str, listing: Listing) -> Path | None:
+def _partner_of(video: Video, view: str, listing: Listing) -> Path | None:
     """Return the file that a video has in an observed view, if any."""
     if view in listing.observed:
         signal = listing.observed[view].files.get(video.id)

@@ -31,7 +31,6 @@ from cocon.datasets.identity import (
     tracked,
     training_of,
 )
-from cocon.datasets.known.files import KnownFiles
 from cocon.datasets.known.ledger import update_ledger
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
@@ -47,7 +46,7 @@ from cocon.datasets.splits import (
     with_labels_to_choose_by,
 )
 from cocon.errors import CoConError
-from cocon.files.absent_videos import is_absent
+from cocon.files.videos import is_elsewhere
 from cocon.registry.views import view_named
 from cocon.shards import Shard
 from cocon.shards.format import UNKNOWN, FileState
@@ -138,7 +137,7 @@ class VideoLists:
 
         tolerance = self.config.jobs.extract.max_failed_fraction
         self._gone[dataset] = check_videos(dataset, settings, listing.videos, tolerance, is_stored)
-        if isinstance(settings, FolderDataset) and is_absent(settings.videos):
+        if isinstance(settings, FolderDataset) and is_elsewhere(settings.videos):
             self._gone[dataset] = listing.stored
             notice = f"{settings.videos} has no videos, so the frames that are stored of them are used"
         elif gone := self._gone[dataset]:
@@ -250,15 +249,10 @@ class VideoLists:
         original = self.config.original_of(dataset)
         settings = self.config.datasets[original]
         listing = self.listing(original)
-        results = self.config.results / dataset
-        files = self._files_to_note(dataset, times) if dataset == original else None
         for origin in ("", *listing.second_videos):
             self._states_by_path(original, origin)
-        update_ledger(settings, results, self._fingerprints(original).notes_of_today(), files)
-
-    def _files_to_note(self, dataset: str, times: ResultTimes) -> KnownFiles | None:
-        """Return what each file is used for, if the next run needs that."""
-        return None
+        notes = self._fingerprints(original).notes_of_today()
+        update_ledger(settings, self.config.results / dataset, notes=notes)
 
     def changed_files(self, dataset: str, table: str = "") -> str:
         """Name the videos that have other content than in the manifest; "" if there are none.
