@@ -7,6 +7,7 @@ Examples:
 
 import argparse
 import contextlib
+import io
 import logging
 import os
 import sys
@@ -45,7 +46,7 @@ _EPILOG = """Targets, for a dataset NAME of the settings:
   get_NAME             download a public dataset
 
 Options of Snakemake (`snakemake --help` lists all):
-  -n                   dry run: count the jobs; with -v, give each one's reason
+  -n                   dry run: downloads, disk and time; with -v, each job
   --cores N            CPU cores to use (default: all)
   --configfile FILE    your settings
   --config KEY=VALUE   one setting, such as 'views=[rgb,flow]'
@@ -96,30 +97,31 @@ def make_targets(args: argparse.Namespace, targets: Targets) -> None:
         options.cores = snakemake.parse_cores("1" if options.debug else "all")
     if runs_jobs:
         targets.before_jobs(config, options)
-    progress = Progress()
+    # What Snakemake itself says is wanted; our display would also draw over a debugger.
+    is_shown = runs_jobs and level() != logging.DEBUG and not options.debug
+    progress = Progress(None if is_shown else io.StringIO())
+    if runs_jobs:
+        options.logger = [*options.logger, register(progress, is_shown=is_shown)]
     with stops_raised_again(progress.stop), contextlib.ExitStack() as running:
         if args.new_defaults:
             running.enter_context(new_defaults(config, options.targets))
-        # What Snakemake itself says is wanted; our display would also draw over a debugger.
-        if not runs_jobs or level() == logging.DEBUG or options.debug:
-            errors = [] if level() == logging.DEBUG else running.enter_context(errors_held_back())
-            if options.dryrun and level() != logging.DEBUG and not options.printshellcmds:
-                running.enter_context(single_jobs_held_back())
-            elif options.dryrun and options.quiet:  # our profile hides the reasons
-                options.quiet = {topic for topic in options.quiet if topic != snakemake.Quietness.REASON}
-            if not run_snakemake(snakemake, options, parser):
-                raise _error("\n".join(errors) or "Snakemake ended with the error above", options.targets)
-            return
         running.enter_context(progress)
-        options.logger = [*options.logger, register(progress)]
+        errors = [] if is_shown or level() == logging.DEBUG else running.enter_context(errors_held_back())
+        if options.dryrun and level() != logging.DEBUG and not options.printshellcmds:
+            running.enter_context(single_jobs_held_back())
+        elif options.dryrun and options.quiet:  # our profile hides the reasons
+            options.quiet = {topic for topic in options.quiet if topic != snakemake.Quietness.REASON}
         done = run_snakemake(snakemake, options, parser)
+    if not done and not is_shown:
+        raise _error("\n".join(errors) or "Snakemake ended with the error above", options.targets)
     if not done and (count := len(progress.failed)):
         progress.raise_own_error()
         fault = "1 job failed, see above" if count == 1 else f"{count} jobs failed, see above"
         raise CoConError(fault, "fix the cause; the same command resumes the run")
     if not done:
         raise _error("\n".join(progress.errors or progress.said), options.targets)
-    targets.say_outcome(config, options, progress)
+    if runs_jobs:
+        targets.say_outcome(config, options, progress)
 
 
 def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:

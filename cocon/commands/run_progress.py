@@ -1,7 +1,7 @@
 """Shows the progress of Snakemake's jobs in ``cocon run``.
 
-On a terminal the stages and the running jobs are redrawn every second; elsewhere every finished job is a
-line. A failed job is shown with the end of its log.
+On a terminal the stages and the running jobs are redrawn every second; elsewhere a finished stage or a
+long job is a line. A failed job is shown with the end of its log.
 """
 
 import contextlib
@@ -31,8 +31,12 @@ from cocon.workflow.watch.job_logs import last_words, position_in
 _SLOW = ("Creating conda environment", "Running post-deploy script", "Pulling singularity image")
 #: its errors that are hidden because they only repeat that a job failed
 _REPEATED = ("Exiting because a job execution failed", "At least one job did not complete")
+#: its messages that a dry run shows only with -v
+_NOT_IN_DRY_RUN = ("Reasons:", "Would remove temporary output", "Assuming unrestricted", "Building DAG")
 _RETRY = "Trying to restart job"
 _REDRAW_SECONDS = 1.0
+#: In a log, a job gets a line of its own if it has taken this long.
+_LONG_SECONDS = 60
 #: what a job says if its GPU computes less, or nothing; on a cluster only the job can know
 _GPU_WARNING = re.compile(r"^warning: (.*(?:the GPU|fused kernels).*)$", re.M)
 
@@ -178,6 +182,10 @@ class Progress:
             if stage := self.stage_of(rule):
                 self.total[stage] += count
 
+    def name_of(self, stage: str) -> str:
+        """Return what a stage is called in this run, which may have a single stage of pretraining."""
+        return "pretraining" if stage == RunStage.STAGE2 and not self.total[RunStage.STAGE1] else stage
+
     def _started(self, fields: dict[str, Any]) -> None:
         rule = fields["rule_name"]
         if stage := self.stage_of(rule):
@@ -192,9 +200,14 @@ class Progress:
             for text in (text for log in job.logs for text in _GPU_WARNING.findall(_read_start(log))):
                 if text not in self._warned:
                     self._message(text, logging.WARNING)
-            if not self._terminal and not self._quiet:
-                position = f"[{self._done.total()}/{self.total.total()}]"
-                self._say(f"{position} {job.text} ({clock(time.monotonic() - job.began)})")
+            if self._terminal or self._quiet:
+                return
+            now = time.monotonic()
+            position = f"[{self._done.total()}/{self.total.total()}]"
+            if now - job.began >= _LONG_SECONDS:
+                self._say(f"{position} {job.text} ({clock(now - job.began)})")
+            if self._done[job.stage] == self.total[job.stage]:
+                self._say(f"{position} {self.name_of(job.stage)}: done after {clock(now - self._began)}")
 
     def _failed(self, fields: dict[str, Any]) -> None:
         job = self._jobs.pop(fields["jobid"], None)
@@ -236,7 +249,8 @@ class Progress:
         for stage in RunStage:
             if total := self.total[stage]:
                 done = self._done[stage]
-                lines.append(f"{stage:<11}{done:>4}/{total:<4}{' done' if done == total else ''}".rstrip())
+                state = " done" if done == total else ""
+                lines.append(f"{self.name_of(stage):<11}{done:>4}/{total:<4}{state}".rstrip())
                 lines += [f"    {job.line(width - 4)}" for job in self._jobs.values() if job.stage == stage]
         done = self._done.total()
         total = self.total.total()
@@ -273,25 +287,23 @@ def errors_held_back() -> Iterator[list[str]]:
 
 @contextlib.contextmanager
 def single_jobs_held_back() -> Iterator[None]:
-    """Let a dry run print its table of jobs once, and nothing about each job."""
+    """Let a dry run count its jobs by stage, and print nothing about rules or single jobs."""
     from snakemake.logging import logger
 
-    tables: set[str] = set()
+    progress = Progress()
 
     def passes(record: logging.LogRecord) -> bool:
         event = str(getattr(record, "event", None))
         text = str(record.msg)
         if event == "run_info":
-            is_new = text not in tables
-            tables.add(text)
-            return is_new
+            progress.take(record)
         if text.startswith("This was a dry-run"):
-            record.msg = "This was a dry-run (flag -n). With -v, it lists each job and its reason."
-        if text.startswith(("Reasons:", "Would remove temporary output", "Assuming unrestricted")):
+            stages = filter(progress.total.get, RunStage)
+            counts = ", ".join(f"{progress.name_of(stage)} {progress.total[stage]:,}" for stage in stages)
+            record.msg = f"This was a dry run. With -v, it lists each job and its reason.\njobs: {counts}"
+        if text.startswith(_NOT_IN_DRY_RUN) or "is extended by additional config" in text:
             return False
-        if "is extended by additional config" in text:
-            return False
-        return event not in ("job_info", "group_info", "shellcmd")
+        return event not in ("run_info", "job_info", "group_info", "shellcmd")
 
     logger.addFilter(passes)
     try:
@@ -300,13 +312,17 @@ def single_jobs_held_back() -> Iterator[None]:
         logger.removeFilter(passes)
 
 
-def register(progress: Progress) -> str:
-    """Register a progress display as a logger of Snakemake, and return its name for ``--logger``."""
+def register(progress: Progress, *, is_shown: bool = True) -> str:
+    """Register a progress display as a logger of Snakemake, and return its name for ``--logger``.
+
+    One that is shown takes the place of Snakemake's own output.
+    """
     from snakemake_interface_logger_plugins.base import LogHandlerBase
     from snakemake_interface_logger_plugins.registry import LoggerPluginRegistry
 
     class LogHandler(LogHandlerBase):  # type: ignore[misc, unused-ignore]
-        writes_to_stream = has_filter = has_formatter = True
+        writes_to_stream = is_shown
+        has_filter = has_formatter = True
         writes_to_file = needs_rulegraph = False
 
         def __post_init__(self) -> None:

@@ -7,11 +7,12 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from cocon.commands.run_progress import Progress
-from cocon.commands.summary import say_results
+from cocon.commands.summary import endings_of
 from cocon.config.defaults import with_new_defaults
 from cocon.config.load import load_settings
 from cocon.config.schema import Config
 from cocon.errors import ConfigError
+from cocon.evaluation.ending import Ending
 from cocon.text.terminal import say
 
 
@@ -25,12 +26,27 @@ class Targets:
     def before_jobs(self, config: Config, options: argparse.Namespace) -> None:
         """Prepare a run that starts jobs."""
 
+    def complete(self, ending: Ending, config: Config, name: str, targets: Sequence[str]) -> None:
+        """Add to the ending of the data set ``name``, after a run has made these targets."""
+
     def say_outcome(self, config: Config, options: argparse.Namespace, progress: Progress) -> None:
         """Print the closing lines of a run that has succeeded."""
-        if are_partly_made(options):
+        are_partly_made = options.until or options.omit_from or options.touch
+        targets = [] if are_partly_made else options.targets
+        endings = {} if are_partly_made else endings_of(config, targets)
+        for name in data_sets_of(config, options.targets):
+            self.complete(endings.setdefault(name, Ending()), config, name, targets)
+        if are_partly_made:
             say("done")
-        elif not say_results(config, options.targets):
-            say_what_is_made(options.targets, progress)
+        elif not any(ending.steps for ending in endings.values()):
+            made = os.path.commonpath(progress.made or targets) or ", ".join(targets)
+            say(f"done: {made}" if progress.total else "\n".join(progress.said))
+        elif progress.results_differ and not progress.total:
+            say("\nNothing to be done, but the results that are named above differ from their records.")
+        elif not progress.total:
+            say("\nNothing to be done: all results are up to date.")
+        for text in filter(None, map(Ending.format, endings.values())):
+            say(f"\n{text}")
 
 
 def configuration(snakemake: Any, options: argparse.Namespace) -> Config:
@@ -40,17 +56,6 @@ def configuration(snakemake: Any, options: argparse.Namespace) -> Config:
     except ValueError:
         raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
     return load_settings(files=options.configfile, changes=changed, lenient=True)
-
-
-def are_partly_made(options: argparse.Namespace) -> bool:
-    """Return whether the targets of a run that has succeeded may be missing, or out of date."""
-    return bool(options.until or options.omit_from or options.touch)
-
-
-def say_what_is_made(targets: Sequence[str], progress: Progress) -> None:
-    """Name the folder of the new files, or else repeat what Snakemake has said."""
-    made = os.path.commonpath(progress.made or targets) or ", ".join(targets)
-    say(f"done: {made}" if progress.total else "\n".join(progress.said))
 
 
 def data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:

@@ -26,6 +26,7 @@ from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.by_class import ByClass, judge_classes
 from cocon.evaluation.convergence import notes_on_convergence
+from cocon.evaluation.ending import Ending, read_ending
 from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.multi_label import LabelScores, MultiLabelResult, write_label_predictions
@@ -220,16 +221,6 @@ def _by_class(summary: Summary, scores: Mapping[Task, ScoreFile], videos: Sequen
     return judge_classes(tests, sizes, groups)
 
 
-def format_results(results: Path) -> str:
-    """Return the summary in a data set's folder of results; that of a user's own clips in brief."""
-    path = results / "summary.json"
-    summary = read_summary(path)
-    text = format_summary(summary, brief=summary.own)
-    if summary.own and summary.results:
-        text += f"\nFor the tables of all views: cocon summary --show {shlex.quote(str(path))}"
-    return text
-
-
 def _unfinished_on_top_of(config: Config, dataset: str) -> list[str]:
     """Return the data sets that are based on this one, and have no summary yet."""
     derived = [name for name, section in config.datasets.items() if section.based_on == dataset]
@@ -248,33 +239,38 @@ def _table_command(config: Config, dataset: str) -> str:
     return shlex.join(["cocon", "table", *files, *published, "--output", "table.tex"])
 
 
-def say_results(config: Config, targets: Collection[str]) -> bool:
-    """Print the tables and the path of the report of every target ``eval_<data set>`` of a run.
+def endings_of(config: Config, targets: Collection[str]) -> dict[str, Ending]:
+    """Return what a run ends with: by its name for each ``eval_<data set>``, by its target for an ablation.
 
-    For an ablation it prints the path of the table. Without targets, the run has made the report of the first
-    data set.
-
-    Returns:
-        Whether there was any.
+    Without targets, the run has made the report of the first data set.
     """
     names = [name for name in config.datasets if f"eval_{name}" in targets]
-    if not targets:
-        names = list(config.datasets)[:1]
-    for name in names:
+    endings = {}
+    for name in names if targets else list(config.datasets)[:1]:
         folder = config.results / name
-        form = form_named(config.datasets[name].form)
-        tables = code_or(form.results, format_results)(folder)
-        say(f"\n{tables}\n\nreport: {(folder / 'report.html').absolute()}")
+        endings[name] = code_or(form_named(config.datasets[name].form).results, read_ending)(folder)
+        steps = endings[name].steps
+        steps.append(f"report: {(folder / 'report.html').absolute()}")
         if config.datasets[name].published:
-            say(f"`{_table_command(config, name)}` writes the table for a paper.")
+            steps.append(f"`{_table_command(config, name)}` writes the table for a paper.")
+        elif f"model_{name}" not in targets:
+            steps.append(f"Next, save the model: {run_command(f'model_{name}')}")
         for other in _unfinished_on_top_of(config, name):
             command = run_command(f"eval_{other}")
-            say(f"`{command}` trains by the recipe {config.datasets[other].recipe} on the same shards.")
-    ablations = [name for name in config.ablations if f"ablation_{name}" in targets]
-    for name in ablations:
-        table = config.results / config.ablations[name].dataset / f"ablation_{name}.csv"
-        say(f"\ntable: {table.absolute()}")
-        say(f"beside it for a paper: {table.stem}.tex, {table.stem}.md, and any figures {table.stem}.*.svg")
-    if ablations:
-        say("`cocon table` and `cocon curves` choose other rows, columns and panels from its .json.")
-    return bool(names or ablations)
+            recipe = config.datasets[other].recipe
+            steps.append(f"`{command}` trains by the recipe {recipe} on the same shards.")
+    for name, ablation in config.ablations.items():
+        if (target := f"ablation_{name}") in targets:
+            steps = [
+                f"table: {(config.results / ablation.dataset / target).absolute()}.csv",
+                f"beside it for a paper: {target}.tex, {target}.md, and any figures {target}.*.svg",
+                "`cocon table` and `cocon curves` choose other rows, columns and panels from its .json.",
+            ]
+            endings[target] = Ending(steps=steps)
+    return endings
+
+
+def say_results(config: Config, targets: Collection[str]) -> None:
+    """Print the :func:`endings_of` a run that ``snakemake`` has made."""
+    for ending in endings_of(config, targets).values():
+        say(f"\n{ending.format()}")

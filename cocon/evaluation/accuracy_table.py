@@ -5,7 +5,7 @@ Views are grouped by their origin, so that the figure of a pretrained model is n
 
 import shutil
 import textwrap
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from statistics import mean
 from typing import TypeVar
 
@@ -173,141 +173,6 @@ class AccuracyTable:
         return {view: ensemble.weights.get(view, 0.0) for view in views}
 
 
-def format_tables(results: Sequence[Result], width: int = COLUMNS) -> str:
-    """Format a table per data set and protocol, with a row per view and a column per pretraining.
-
-    Args:
-        results: the rows.
-        width: the number of characters that a line may have.
-    """
-    groups = grouped(sorted(results, key=position), lambda row: (row.task.dataset, row.task.protocol))
-    tables = (_format_table(dataset, AccuracyTable(rows), width) for (dataset, _), rows in groups.items())
-    return "\n\n".join(tables)
-
-
-def _format_table(dataset: str, table: AccuracyTable, width: int) -> str:
-    """Format one table in per cent, in the widest of three layouts that fits, or else in several blocks."""
-    tested = f"{span(table.tested)} {what_is_tested(table.protocol)}"
-    if len(table.splits) > 1:
-        about = f"mean of splits {listed_splits(table.splits)}; {tested}"
-    else:
-        about = f"split {table.splits[0]}; {tested}; 95 % intervals"
-    title = f"{dataset}: {heading(table.protocol)}, % ({about})"
-    rows = _with_figures_beside(table)
-    notes = []
-    if _width_of(rows) > width:
-        rows = _with_figures_below(table, spread_beside=True)
-        notes += [_common_weights(table), f"{table.baseline}: {100 * table.chance:.1f}"]
-    if _width_of(rows) > width:
-        rows = _with_figures_below(table, spread_beside=False)
-    if min(table.coverage) < 100:
-        notes.append(f"{span(table.coverage)} % of the listed test videos could be evaluated.")
-    return "\n".join(filter(None, [wrapped([title], width), in_blocks(rows, width), wrapped(notes, width)]))
-
-
-def _with_figures_beside(table: AccuracyTable) -> list[list[str]]:
-    """Return rows in which each accuracy is followed by its mean per class and weight, where these apply."""
-    head = ["view"]
-    baseline = [table.baseline]
-    columns = []
-    for pretraining in table.pretrainings:
-        accuracies = _accuracies(table, pretraining)
-        further = _further_figures(table, pretraining)
-        head += [column_title(pretraining), *further]
-        baseline += [f"{100 * table.chance:.1f} {'':<{_spread_width(table, pretraining)}}"]
-        baseline += [""] * len(further)
-        columns += [accuracies, *further.values()]
-    return [head, *_by_origin(table, columns), baseline]
-
-
-def _with_figures_below(table: AccuracyTable, *, spread_beside: bool) -> list[list[str]]:
-    """Return rows with one column per pretraining, in which each further kind of figure has its own rows."""
-    accuracies = []
-    further: dict[str, dict[str, dict[str, str]]] = {}
-    for pretraining in table.pretrainings:
-        figures = _further_figures(table, pretraining)
-        if _common_weights(table):
-            figures.pop("weight", None)
-        if spread_beside:
-            accuracies.append(_accuracies(table, pretraining))
-            padding = " " * (1 + _spread_width(table, pretraining))
-        else:
-            cells = table.column(pretraining)
-            accuracies.append({view: f"{100 * cell.value:.1f}" for view, cell in cells.items()})
-            spreads = {view: _spread(cell).strip("()") for view, cell in cells.items()}
-            figures = {"95 % interval" if len(table.splits) == 1 else "spread": spreads} | figures
-            padding = ""
-        for kind, texts in figures.items():
-            further.setdefault(kind, {})[pretraining] = {view: texts[view] + padding for view in texts}
-    rows = [["view", *table.pretrainings], *_by_origin(table, accuracies)]
-    indent = "" if "" in table.groups else "  "
-    for kind, columns in further.items():
-        rows.append([f"{kind}:"])
-        for view in table.cells:
-            texts_of_view = [columns.get(name, {}).get(view, "") for name in table.pretrainings]
-            if any(text.strip(" -") for text in texts_of_view):
-                rows.append([indent + view, *texts_of_view])
-    return rows
-
-
-def _common_weights(table: AccuracyTable) -> str:
-    """Return a line with the views' weights if all pretrainings that have any have the same; otherwise ""."""
-    lines = {
-        ", ".join(f"{view} {weight:.2f}" for view, weight in weights.items())
-        for weights in map(table.weights, table.pretrainings)
-        if weights
-    }
-    return f"weights: {lines.pop()}" if len(lines) == 1 else ""
-
-
-def _by_origin(table: AccuracyTable, columns: Sequence[Mapping[str, str]]) -> list[list[str]]:
-    """Return a row per view from columns of text by view, below a heading for each origin."""
-    rows = []
-    for origin, views in table.groups.items():
-        indent = "  " if origin else ""
-        if origin:
-            rows.append([origin])
-        rows += [[indent + view, *(column.get(view, "") for column in columns)] for view in views]
-    return rows
-
-
-def _accuracies(table: AccuracyTable, pretraining: str) -> dict[str, str]:
-    """Return a pretraining's accuracy and its spread for every view, padded so that the figures align."""
-    width = _spread_width(table, pretraining)
-    texts = dict.fromkeys(table.cells, f"- {'':<{width}}")
-    for view, cell in table.column(pretraining).items():
-        texts[view] = f"{100 * cell.value:.1f} {_spread(cell):<{width}}"
-    return texts
-
-
-def _spread_width(table: AccuracyTable, pretraining: str) -> int:
-    return max(len(_spread(cell)) for cell in table.column(pretraining).values())
-
-
-def _further_figures(table: AccuracyTable, pretraining: str) -> dict[str, dict[str, str]]:
-    """Return a pretraining's mean per class and weight, where they apply, by their title and then by view."""
-    figures = {}
-    if table.unequal:
-        means = {view: _class_mean(row.get(pretraining)) for view, row in table.cells.items()}
-        figures["mean per class"] = means
-    if weights := table.weights(pretraining):
-        figures["weight"] = {view: f"{weight:.2f}" for view, weight in weights.items()}
-    return figures
-
-
-def _class_mean(cell: Accuracy | None) -> str:
-    if cell is None:
-        return "-"
-    accuracy = cell.value if cell.mean_class is None else cell.mean_class
-    return f"{100 * accuracy:.1f}"
-
-
-def _spread(cell: Accuracy) -> str:
-    if cell.sd is None:
-        return f"({100 * cell.low:.0f}-{100 * cell.high:.0f})"
-    return f"(sd {100 * cell.sd:.1f})"
-
-
 def column_title(pretraining: str) -> str:
     """Return the name of a pretraining, with an explanation if it is the untrained baseline."""
     return f"{RANDOM} (untrained)" if pretraining == RANDOM else pretraining
@@ -405,8 +270,10 @@ def terminal_width() -> int:
 
 def wrapped(sentences: Iterable[str], width: int) -> str:
     """Begin a line for each sentence that is not empty, and indent what continues beyond ``width``."""
-    prose_width = min(width, COLUMNS)
-    return "\n".join(textwrap.fill(text, prose_width, subsequent_indent="  ") for text in sentences if text)
+    wrapper = textwrap.TextWrapper(min(width, COLUMNS), subsequent_indent="  ", break_on_hyphens=False)
+    # A space that does not break keeps a figure and its unit in one line.
+    paragraphs = (wrapper.fill(text.replace(" %", "\xa0%")) for text in sentences if text)
+    return "\n".join(paragraphs).replace("\xa0%", " %")
 
 
 def rank(kind: str, name: str) -> tuple[int, str]:

@@ -21,21 +21,13 @@ THRESHOLD_NOTE = (
 )
 
 
-def class_table(result: ByClass, most: int | None = None) -> list[list[str]]:
-    """Return the headings, and a row for each of the ``most`` worst classes; by default for all."""
+def class_table(result: ByClass) -> list[list[str]]:
+    """Return the headings, and a row for each class, the worst first."""
     rows = [["class", "clips", "recall %", "precision %"]]
-    for counts in result.classes[:most]:
+    for counts in result.classes:
         name = printable(counts.name)
         rows.append([name, f"{counts.clips:,}", _percent(counts.recall), _percent(counts.precision)])
     return rows
-
-
-def class_note(result: ByClass, most: int | None = None) -> str:
-    """Return what a reader must know about the same :func:`class_table`, or ""."""
-    shown = result.classes[:most]
-    if len(shown) == len(result.classes):
-        return ""
-    return f"These are the worst {len(shown)} of {len(result.classes):,} classes."
 
 
 def class_warnings(result: ByClass) -> Iterator[str]:

@@ -4,57 +4,38 @@ from collections.abc import Iterator, Sequence
 
 from cocon.datasets.registry import source
 from cocon.evaluation import authors_code
-from cocon.evaluation.accuracy_table import aligned, format_tables, in_blocks, terminal_width, wrapped
-from cocon.evaluation.class_tables import class_note, class_table
+from cocon.evaluation.accuracy_table import aligned, in_blocks, terminal_width, wrapped
+from cocon.evaluation.class_tables import class_table
 from cocon.evaluation.comparison import Comparison
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.paper import CONVENTION, OURS, SOURCES, PaperCell
 from cocon.evaluation.summary import Summary
-from cocon.text.words import counted
+from cocon.evaluation.text_table import format_tables
 
-#: The terminal shows this many classes.
-_MOST_CLASSES = 10
 #: The columns of published figures that are often the same in all rows.
 _OF_THE_SETTING = ("test", "network", "views", "pretrained on", "splits", "coverage")
 
 
-def format_summary(summary: Summary, *, brief: bool = False) -> str:
-    """Format a summary for the terminal. The result and its warnings come last, where people look.
-
-    A ``brief`` one leaves out the tables and the figures of single views.
-    """
+def format_summary(summary: Summary) -> str:
+    """Format all tables of a summary. The result and its warnings come last, where people look."""
     width = terminal_width()
-    paragraphs = []
     if summary.multi_label:
-        headings, *rows = summary.multi_label.metrics.table()
-        shown = rows[:_MOST_CLASSES] if brief else rows
-        paragraphs += [wrapped(summary.multi_label.lines(), width), aligned([headings, *shown])]
-        lines = [summary.seen_note]
-        if len(shown) < len(rows):
-            lines.append(f"These are the worst of {len(rows):,} labels; the report has all.")
+        lines = [*summary.multi_label.lines(), summary.seen_note]
+        paragraphs = [aligned(summary.multi_label.metrics.table()), wrapped(lines, width)]
     elif not summary.results:
-        lines = [summary.no_accuracy]
-    elif brief:
-        lines = _result_lines(summary, brief)
-        lines += [summary.trunk_note, summary.seen_note]
+        paragraphs = [wrapped([summary.no_accuracy], width)]
     else:
-        paragraphs.append(format_tables(summary.reported, width))
-        paragraphs.append(format_cells(summary.published))
-        paragraphs.append(wrapped([*summary.training_data, *summary.facts_on(summary.headline())], width))
-        lines = _result_lines(summary, brief)
-    if summary.comparisons:
-        paragraphs.append(wrapped(lines, width))
-        paragraphs += [_format_comparison(comparison, width) for comparison in summary.comparisons]
-        lines = []
+        paragraphs = [
+            format_tables(summary.reported, width),
+            format_cells(summary.published),
+            wrapped([*summary.training_data, *summary.facts_on(summary.headline())], width),
+            wrapped(_result_lines(summary), width),
+        ]
+    paragraphs += [_format_comparison(comparison, width) for comparison in summary.comparisons]
     if summary.own and summary.by_class:
-        table = aligned(class_table(summary.by_class, _MOST_CLASSES))
-        note = wrapped([class_note(summary.by_class, _MOST_CLASSES)], width)
-        paragraphs += [wrapped(lines, width), f"{table}\n{note}".rstrip()]
-        lines = []
-    lines += [f"Warning: {warning}" for warning in summary.warnings]
-    if summary.label_issues and not summary.public:
-        lines.append(_about_label_issues(summary))
-    return "\n\n".join(filter(None, [*paragraphs, wrapped(lines, width)]))
+        paragraphs.append(aligned(class_table(summary.by_class)))
+    paragraphs.append(wrapped((f"Warning: {warning}" for warning in summary.warnings), width))
+    return "\n\n".join(filter(None, paragraphs))
 
 
 def _format_comparison(comparison: Comparison, width: int) -> str:
@@ -64,18 +45,7 @@ def _format_comparison(comparison: Comparison, width: int) -> str:
     return "\n".join(filter(None, parts))
 
 
-def _about_label_issues(summary: Summary) -> str:
-    """Return how many labels the audit doubts, and what that is worth."""
-    labels = counted(summary.label_issues, "label")
-    if summary.setting and summary.setting.kind == "demo":
-        return f"The demo's labels are right, so where the report doubts {labels}, the model is wrong."
-    return (
-        f"The model clearly disagrees with {labels}, which the report shows. That also happens if all "
-        "labels are right, since its own mistakes look the same."
-    )
-
-
-def _result_lines(summary: Summary, brief: bool) -> list[str]:
+def _result_lines(summary: Summary) -> list[str]:
     """Return the result, what to compare it with, and what pretraining has gained."""
     headline = summary.headline()
     result = headline.accuracy
@@ -87,15 +57,7 @@ def _result_lines(summary: Summary, brief: bool) -> list[str]:
         lines.insert(0, headline.class_mean.in_words)
     elif result.mean_class is not None and not summary.own:
         lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")
-    if brief:
-        lines.append(f"Baseline of top-1: {headline.table.baseline} {100 * result.chance:.1f} %")
-    else:
-        lines += _comparisons(headline)
-    lines.append(summary.gain_of(headline))
-    lines.append(headline.beside_all_views)
-    if brief and result.coverage < 1:
-        lines.append(f"{100 * result.coverage:.1f} % of the listed test videos could be evaluated.")
-    return lines
+    return [*lines, *_comparisons(headline), summary.gain_of(headline), headline.beside_all_views]
 
 
 def _comparisons(headline: Headline) -> Iterator[str]:

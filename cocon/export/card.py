@@ -4,8 +4,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from cocon.config.schema import Network
-from cocon.evaluation.accuracy_table import format_tables
 from cocon.evaluation.metrics import Result
+from cocon.evaluation.text_table import format_tables
 from cocon.export.config import EncoderConfig, ExportedView
 from cocon.export.input_text import frame_rate
 from cocon.registry.encoders import ENCODERS

@@ -4,7 +4,7 @@ import math
 import shlex
 import shutil
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -154,24 +154,16 @@ class Notice:
             return None
         return total_hours(self._stages, self.cores, self.gpus)
 
-    def _views(self) -> list[tuple[Recipe, str]]:
-        config = self.config
-        return [
-            (config.recipe_of(name), view)
-            for name in self._new_datasets
-            for view in config.views_of(name).of_video
-        ]
-
+    @cached_property
     def _weights(self) -> dict[Path, int]:
-        """Return the bytes of each file of weights that the cache lacks, by its path."""
-        needed = (WEIGHTS[name] for recipe, view in self._views() for name in weights_of(recipe, view))
-        return {file.path: file.megabytes * 10**6 for file in needed if not file.path.exists()}
+        return missing_weights(self.config, self._new_datasets)
 
     def _environments(self) -> int:
         """Return the bytes of the conda environments that have yet to be created."""
         if self.conda is None:
             return 0
-        backends = (backend_named(view, backend_of(recipe, view)) for recipe, view in self._views())
+        views = _views_of(self.config, self._new_datasets)
+        backends = (backend_named(view, backend_of(recipe, view)) for recipe, view in views)
         named = self.config.interpreters
         packages = {
             backend.package for backend in backends if backend.environment and backend.name not in named
@@ -189,16 +181,13 @@ class Notice:
 
     def _download(self) -> str:
         datasets = self.config.datasets
-        models = self.config.views_of(self.dataset).published.values()
         local_archives = [name for name in self._archives if getattr(datasets[name], "from_archives", ())]
         sizes = {
             self._title(name): size for name, size in self._archives.items() if name not in local_archives
         }
-        sizes |= {m.title: m.size for m in map(published_model, models) if m.size and not is_cached(m.view)}
-        others = {"weights": sum(self._weights().values()), "conda environments": self._environments() // 2}
-        sizes |= {title: size for title, size in others.items() if size}
-        itemised = ", ".join(f"{title} {size_in_words(size)}" for title, size in sizes.items())
-        return f"{size_in_words(sum(sizes.values()))} ({itemised})" if len(sizes) > 1 else itemised
+        sizes |= missing_models(self.config, [self.dataset])
+        sizes |= {"weights": sum(self._weights.values()), "conda environments": self._environments() // 2}
+        return itemised(sizes)
 
     def _bytes_by_disk(self, share: float) -> Counter[Path]:
         """Return the bytes needed on each disk, by a folder on it; estimated sizes count with ``share``."""
@@ -206,7 +195,7 @@ class Notice:
         elsewhere = PARTIAL_TARGETS["extract"] if self.config.shard_storage else ()
         needs = [(self.config.results, share * sum(j.bytes for j in jobs if not j.row.startswith(elsewhere)))]
         needs += self._unpacked.items()
-        needs += self._weights().items()
+        needs += self._weights.items()
         if self.conda and (size := self._environments()):
             needs.append((self.conda, share * size))
         disks: dict[int, Path] = {}
@@ -339,6 +328,31 @@ class Notice:
             time = Notice(self.config, self.verb, twin, self.cores, self.gpus)._hours
             takes = f" takes roughly {roughly(3600 * time)}" if time else " is far smaller"
             yield f"The target {self.verb}_{twin}{takes}, on {self._title(twin)} alone."
+
+
+def _views_of(config: Config, datasets: Iterable[str]) -> list[tuple[Recipe, str]]:
+    return [(config.recipe_of(name), view) for name in datasets for view in config.views_of(name).of_video]
+
+
+def missing_weights(config: Config, datasets: Iterable[str]) -> dict[Path, int]:
+    """Return the bytes of the weights that the views of some data sets need and the cache lacks, by path."""
+    views = _views_of(config, datasets)
+    needed = (WEIGHTS[name] for recipe, view in views for name in weights_of(recipe, view))
+    return {file.path: file.megabytes * 10**6 for file in needed if not file.path.exists()}
+
+
+def missing_models(config: Config, datasets: Iterable[str]) -> dict[str, int]:
+    """Return the bytes of the pretrained models of some data sets that the cache lacks, by title."""
+    models = [
+        published_model(model) for name in datasets for model in config.views_of(name).published.values()
+    ]
+    return {model.title: model.size for model in models if model.size and not is_cached(model.view)}
+
+
+def itemised(sizes: Mapping[str, int]) -> str:
+    """Return the sum of some bytes and its parts in words, or "" if there are none."""
+    parts = [f"{title} {size_in_words(size)}" for title, size in sizes.items() if size]
+    return f"{size_in_words(sum(sizes.values()))} ({', '.join(parts)})" if len(parts) > 1 else "".join(parts)
 
 
 def _title_of(jobs: PlannedJobs) -> str:

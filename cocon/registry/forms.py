@@ -30,8 +30,7 @@ class Form(NamedTuple):
         guide: a class that speaks for it in ``cocon run``.
         roles: counts its videos for a plan, like :func:`~cocon.planning.amount.count_clips`.
         plan: a :class:`~cocon.planning.stages.Plan`, which estimates the cost of its jobs.
-        results: takes the folder of finished results, and returns their tables for the terminal.
-        headline: takes that folder too, and returns its main figures in a phrase; "" if it has none.
+        results: takes the folder of finished results, like :func:`~cocon.evaluation.ending.read_ending`.
         rules: files with further rules, which the Snakefile includes.
         rows: what messages call the rows of its tables of videos.
         lists: the :class:`~cocon.workflow.records.lists.VideoLists` of a run. That of clips serves all forms.
@@ -47,7 +46,6 @@ class Form(NamedTuple):
     roles: str = ""
     plan: str = ""
     results: str = ""
-    headline: str = ""
     rules: tuple[Path, ...] = ()
     rows: str = "videos"
     lists: str = ""

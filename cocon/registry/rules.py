@@ -14,12 +14,15 @@ FINETUNING = "finetuning"
 
 
 class RunStage(StrEnum):
-    """The lines of the progress display, in their order."""
+    """The lines of the progress display and of ``cocon status``, in their order."""
 
     VIDEOS = "videos"
     SMOKE_TEST = "smoke test"
     VIEWS = "views"
+    STAGE1 = "stage 1"
+    STAGE2 = "stage 2"
     ENCODERS = "encoders"
+    FINETUNING = "fine-tuning"
     ACCURACIES = "accuracies"
     TIMELINES = "timelines"
     REPORT = "report"
@@ -74,14 +77,14 @@ RULES = {
     "score_backends": Rule(RunStage.VIEWS),
     "initialise": Rule(RunStage.ENCODERS, initialises=RANDOM),
     "import_checkpoint": Rule(RunStage.ENCODERS),
-    "pretrain_stage1": Rule(RunStage.ENCODERS, trains=STAGE1, initialises=STAGE1),
-    "pretrain_stage2": Rule(RunStage.ENCODERS, trains=STAGE2),
+    "pretrain_stage1": Rule(RunStage.STAGE1, trains=STAGE1, initialises=STAGE1),
+    "pretrain_stage2": Rule(RunStage.STAGE2, trains=STAGE2),
     "encoder": Rule(RunStage.ENCODERS),
     "teach": Rule(RunStage.ENCODERS),
     "export": Rule(RunStage.ENCODERS),
     "features": Rule(RunStage.ACCURACIES),
     "evaluate_features": Rule(RunStage.ACCURACIES),
-    "finetune": Rule(RunStage.ACCURACIES, trains=FINETUNING),
+    "finetune": Rule(RunStage.FINETUNING, trains=FINETUNING),
     "evaluate_finetuned": Rule(RunStage.ACCURACIES, stands_for="finetune"),
     "ensemble": Rule(RunStage.ACCURACIES),
     "copies": Rule(RunStage.ACCURACIES),

@@ -17,8 +17,7 @@ FORMS[RECORDINGS] = Form(
     guide="cocon.timelines.commands.run_guide:RecordingsGuide",
     roles="cocon.timelines.workflow.plan:count_recordings",
     plan="cocon.timelines.workflow.plan:RecordingsPlan",
-    results="cocon.timelines.report.terminal:format_results",
-    headline="cocon.timelines.report.terminal:format_headline",
+    results="cocon.timelines.report.terminal:read_ending",
     rules=(Path(__file__).with_name("workflow") / "rules.smk",),
     rows="parts of recordings",
 )

@@ -5,7 +5,7 @@ checkpoint: Snakemake plans the other jobs when it has finished. A target is nam
 """
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -167,6 +167,14 @@ class Downloads:
 
         planning.after_execution(self._workflow, show)
         self._can_hold_notices = True
+
+    def tell(self, estimates: Iterable[str]) -> None:
+        """Show some lines before the jobs, or at the end of a dry run."""
+        text = "\n".join(map(printable, estimates))
+        if text and self._can_hold_notices and self._workflow.dryrun:
+            self._held_notices.append(text)
+        elif text:
+            logger.info(text, extra={"decision": True})
 
     def before_planning(self) -> None:
         """Make the options that select jobs work before a download."""

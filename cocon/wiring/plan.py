@@ -66,13 +66,17 @@ class Plan:
                     jobs += [("extract", dataset, view) for view in self._config.views_of(dataset).of_video]
         return jobs
 
-    def jobs_of_ablation(self) -> list[tuple[str, dict[str, str]]]:
-        """Return the rule and the wildcards of each job for views or encoders, if the run is an ablation."""
+    @property
+    def is_ablation(self) -> bool:
+        """Whether the run makes an ablation, and all its jobs are planned."""
+        compares = any(rule == "compare" for rule, _, _ in self.jobs())
+        is_asked_for = any(goal.verb == "ablation" for goal in self._request.goals)
+        return (compares or is_asked_for) and not self._downloads.are_pending
+
+    def jobs_with_wildcards(self) -> list[tuple[str, dict[str, str]]]:
+        """Return the rule and the wildcards of each job for views or encoders."""
         nodes = self._workflow.dag.needrun_jobs()
         jobs = [(self._own_name(node.rule.name), dict(node.wildcards.items())) for node in nodes]
-        is_ablation = "compare" in dict(jobs) or any(goal.verb == "ablation" for goal in self._request.goals)
-        if not is_ablation or self._downloads.are_pending:
-            return []
         return [(rule, names) for rule, names in jobs if names.keys() & {"view", "shard", "pretraining"}]
 
     def check_settings(self, datasets: Iterable[str]) -> None:

@@ -50,7 +50,7 @@ from cocon.wiring.request import Request
 from cocon.wiring.request_table import RequestTable
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
-from cocon.wiring.sizes import announce_ablation, announce_sizes
+from cocon.wiring.sizes import estimate_of_ablation, estimates
 from cocon.wiring.training_news import TrainingNews
 from cocon.workflow.backend_choice import choose_backends
 from cocon.workflow.checks.locks import SHARED, RunLocks
@@ -204,7 +204,8 @@ class Session:
         self._follower.after_planning(is_real_run=self.request.is_real_run)
         if self.request.is_run and not self.workflow.touch:
             self.repairs.check()
-            announce_sizes(self.project, self.machine, self._plan)
+            is_dry_run = self.workflow.dryrun
+            self.downloads.tell(estimates(self.project, self.machine, self._plan, is_dry_run=is_dry_run))
             self.machine.warn_of_large_jobs()
 
     def _lock(self) -> None:
@@ -281,7 +282,7 @@ class Session:
         """Check and prepare the jobs that could only be planned now."""
         self._replacements.check()
         self.repairs.check()
-        announce_ablation(self.project, self.machine, self._plan)
+        self.downloads.tell(estimate_of_ablation(self.project, self.machine, self._plan))
         self._plan.check_settings(self.reruns.datasets)
         self.machine.warn_of_large_jobs()
         self.machine.prepare_conda()

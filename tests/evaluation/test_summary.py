@@ -6,12 +6,12 @@ import pytest
 from safetensors.numpy import save_file
 
 from cocon.datasets.manifest import Video, write_manifest
-from cocon.evaluation.accuracy_table import format_tables
 from cocon.evaluation.intervals import wilson_interval
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paper import figures_beside
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.summary import means_over_splits, read_summary, seen_sentence
+from cocon.evaluation.text_table import format_tables
 from cocon.files import read_json, write_text
 from tests.evaluation.conftest import run, write_rows
 from tests.tables import read_csv

@@ -6,10 +6,10 @@ from pkgutil import resolve_name
 
 import pytest
 
-from cocon.commands.summary import format_results
 from cocon.config.schema import Config
 from cocon.config.sweeps import add_variants, variant_name
 from cocon.datasets.registry import list_clips
+from cocon.evaluation.ending import read_ending
 from cocon.own.commands.run_guide import Guide
 from cocon.own.setup.chooser import Chooser
 from cocon.planning.amount import count_clips
@@ -30,7 +30,7 @@ def test_the_code_for_recordings_fits_in_the_place_of_that_for_clips() -> None:
     assert isinstance(resolve_name(form.jobs), FormJobs)
     for name, base in {form.chooser: Chooser, form.guide: Guide, form.plan: Plan}.items():
         assert base in resolve_name(name).__bases__
-    functions = {form.listing: list_clips, form.roles: count_clips, form.results: format_results}
+    functions = {form.listing: list_clips, form.roles: count_clips, form.results: read_ending}
     for name, function in functions.items():
         of_recordings = inspect.signature(resolve_name(name), eval_str=True)
         of_clips = inspect.signature(function, eval_str=True)

@@ -83,7 +83,7 @@ rule pretrain_stage1:
         seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(encoders.pretrain_stage1),
     message:
-        "Pretraining {wildcards.view} of {wildcards.dataset} alone (stage 1){params.seed}"
+        "Pretraining {wildcards.view} of {wildcards.dataset} alone{params.seed}"
     shell:
         "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
         f" {LEASE} --"
@@ -119,7 +119,7 @@ rule pretrain_stage2:
         seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(encoders.pretrain_stage2),
     message:
-        "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining} (stage 2){params.seed}"
+        "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining}{params.seed}"
     shell:
         "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
         f" {LEASE} --"

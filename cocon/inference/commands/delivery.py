@@ -21,6 +21,7 @@ from cocon.inference.outputs.summary import Row, Summary
 from cocon.inference.outputs.totals import Totals
 from cocon.own.tables.predictions import SEAL, sealed
 from cocon.text.terminal import say
+from cocon.text.words import counted
 
 log = logging.getLogger(__name__)
 
@@ -154,7 +155,7 @@ class Delivery:
     def _show(self) -> None:
         if self._lists_rows:
             say(as_text(self._shown_rows))
-        if self._shows_totals:
+        if self._shows_totals or (self._args.output and not self._args.timeline):
             self._show_totals()
         elif self._shown_summary_rows:
             columns = self._shown_summary.fixed_columns
@@ -170,7 +171,7 @@ class Delivery:
         if len(rows) > _SCREEN_ROWS:
             text += f"\nand {len(rows) - _SCREEN_ROWS:,} smaller classes"
         unit = ", in seconds" if self._args.timeline else ""
-        self._show_table(f"Totals of each class in {len(self._videos):,} videos{unit}:", text)
+        self._show_table(f"Totals of each class in {counted(len(self._videos), 'video')}{unit}:", text)
 
     def _show_table(self, heading: str, text: str) -> None:
         """Print a table below the rows. A program that reads them gets no second one, and no heading."""

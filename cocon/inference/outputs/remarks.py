@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from cocon.inference.outputs.result import UNFAMILIAR, Result, are_per_person
 from cocon.text.terminal import printable
-from cocon.text.words import clauses_of, joined_clauses
+from cocon.text.words import clauses_of, joined_clauses, listed
 
 log = logging.getLogger(__name__)
 
@@ -68,7 +68,8 @@ class Remarks:
         subject = f"{unfamiliar[0]} is"
         if len(unfamiliar) > 1:
             noun = "persons" if self._are_per_person else "videos"
-            subject = f"{len(unfamiliar):,} of {self._answered:,} {noun} are"
+            names = listed(unfamiliar, _MAX_LINES, quoted=False)
+            subject = f"{len(unfamiliar):,} of {self._answered:,} {noun} ({names}) are"
         sentence = f"{subject} unlike the training clips, so even a high score may be wrong"
         # Adapting reads whole frames, which would not help crops of persons, and needs one class per clip.
         is_adaptable = not (self._are_per_person or self._are_multi_label)

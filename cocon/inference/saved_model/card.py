@@ -6,7 +6,7 @@ from typing import Any
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of
 from cocon.evaluation.by_class import ByClass
-from cocon.evaluation.class_tables import THRESHOLD_NOTE, class_note, class_table, threshold_table
+from cocon.evaluation.class_tables import THRESHOLD_NOTE, class_table, threshold_table
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary
@@ -197,7 +197,7 @@ def _is_headline(config: ModelConfig, summary: Summary) -> bool:
 
 def _by_class(result: ByClass) -> str:
     """Return the sections on each class and on thresholds."""
-    paragraphs = ["## By class", _table(class_table(result)), _text(class_note(result))]
+    paragraphs = ["## By class", _table(class_table(result))]
     if result.thresholds:
         paragraphs += ["## None of the classes", THRESHOLD_NOTE, _table(threshold_table(result))]
     return "".join(f"\n\n{paragraph}" for paragraph in paragraphs if paragraph)

@@ -7,20 +7,21 @@ Examples:
 """
 
 import argparse
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from cocon.commands import run as of_targets
 from cocon.commands.arguments import model_names, view_names
-from cocon.commands.run_progress import Progress
 from cocon.commands.run_targets import Targets, data_sets_of
 from cocon.config.schema import Config
 from cocon.config.schema.datasets import USUAL_MOTIFS
+from cocon.evaluation.ending import Ending
 from cocon.machine.preloader import preload_jobs
 from cocon.own.commands.arguments import add_columns, add_views, columns_of, motif_count, readings, views_of
 from cocon.own.commands.run_comparison import note_first_accuracy
 from cocon.own.commands.run_guide import Choices, guide_for
-from cocon.own.commands.run_outcome import say_outcome
+from cocon.own.commands.run_outcome import complete_ending
 from cocon.own.commands.run_settings import with_settings_of_targets
 from cocon.own.setup.recipe_choice import PUBLISHED_MODELS
 
@@ -107,5 +108,5 @@ class _Folders(Targets):
         for name in names:
             note_first_accuracy(config, name)
 
-    def say_outcome(self, config: Config, options: argparse.Namespace, progress: Progress) -> None:
-        say_outcome(config, options, progress)
+    def complete(self, ending: Ending, config: Config, name: str, targets: Sequence[str]) -> None:
+        complete_ending(ending, config, name, targets)

@@ -36,7 +36,7 @@ class _Unused(NamedTuple):
 
 
 def account_for_files(config: Config, name: str) -> str:
-    """Write the list of a data set's unused files, and return a few lines on them; "" if all are used."""
+    """Write the list of a data set's unused files, and return a sentence on them; "" if all are used."""
     section = config.datasets[name]
     if not isinstance(section, FolderDataset):
         return ""
@@ -58,11 +58,11 @@ def account_for_files(config: Config, name: str) -> str:
     files_by_reason = defaultdict(list)
     for entry in unused.values():
         files_by_reason[entry.reason].append(printable(str(entry.file)))
-    lines = [
-        f"  {reason} ({len(files):,}): {listed(files, _NAMED, quoted=False)}"
+    clauses = [
+        f"{reason} ({len(files):,}): {listed(files, _NAMED, quoted=False)}"
         for reason, files in files_by_reason.items()
     ]
-    return "\n".join([f"{heading}:", *lines]) if lines else ""
+    return f"{heading}: {'; '.join(clauses)}" if clauses else ""
 
 
 def _damaged(config: Config, name: str, listing: Listing) -> Iterator[_Unused]:

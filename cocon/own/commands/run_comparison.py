@@ -5,22 +5,21 @@ clips were right. Clips count by their content there, so that moved ones are com
 recordings, it has the main figures in words.
 """
 
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from pkgutil import resolve_name
 from statistics import mean
 
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TEST, read_manifest
 from cocon.datasets.unlabelled import uses_unlabelled
 from cocon.errors import CoConError
+from cocon.evaluation.ending import read_ending
 from cocon.evaluation.scores import hits_in
 from cocon.evaluation.summary import read_summary
 from cocon.files import fingerprint, sha256_of, write_json
 from cocon.files.checked import as_type, read_object
-from cocon.registry.forms import form_named
+from cocon.registry.forms import CLIPS, code_or, form_named
 from cocon.text.words import counted
 from cocon.workflow.project import Paths
 from cocon.workflow.records.copies import Contents
@@ -54,17 +53,21 @@ class _Outcome:
 
 def note_first_accuracy(config: Config, name: str) -> None:
     """Before a run, note the result of a data set that ``snakemake`` has finished."""
-    if not (config.results / name / _FILE).exists():
-        compare_accuracy(config, name)
+    folder = config.results / name
+    if not (folder / _FILE).exists():
+        with suppress(CoConError, OSError):  # the results are incomplete
+            ending = code_or(form_named(config.datasets[name].form).results, read_ending)(folder)
+            compare_accuracy(config, name, ending.headline)
 
 
-def compare_accuracy(config: Config, name: str) -> str:
-    """Note the result of a data set, and return a line that compares it with the last, if it is new."""
+def compare_accuracy(config: Config, name: str, headline: str) -> str:
+    """Note the result of a data set, and return a sentence that compares it with the last, if it is new.
+
+    Its ``headline`` is that of :class:`~cocon.evaluation.ending.Ending`.
+    """
     file = config.results / name / _FILE
-    if headline := form_named(config.datasets[name].form).headline:
-        return _compare_headlines(file, resolve_name(headline))
-    if config.datasets[name].is_multi_label:
-        return _compare_headlines(file, _multi_label_headline)
+    if config.datasets[name].form != CLIPS or config.datasets[name].is_multi_label:
+        return _compare_headlines(file, headline) if headline else ""
     now = _outcome(config, name) if uses_unlabelled(config.datasets[name]) else None
     before = _read(file)
     if now is None or (before and before.results == now.results):
@@ -75,40 +78,24 @@ def compare_accuracy(config: Config, name: str) -> str:
         return ""
     if before.classes not in (None, now.classes):
         return f"The previous run had {before.classes:,} classes, so its accuracy is not comparable."
-    clips = counted(now.tested, f"{now.role} clip")
-    line = (
-        f"top-1 accuracy: {_percent(now.accuracy)} of {clips}; "
-        f"the previous run had {_percent(before.accuracy)} of {before.tested:,}"
-    )
+    line = f"The previous run had {_percent(before.accuracy)} on {counted(before.tested, 'clip')}"
+    if now.class_mean is not None and before.class_mean is not None:
+        line += f", and a mean per class of {_percent(before.class_mean)}"
     shared = now.hits.keys() & before.hits.keys()
     if shared and now.hits.keys() != before.hits.keys():
         today, then = (_percent(mean(outcome.hits[clip] for clip in shared)) for outcome in (now, before))
-        line += f"\n  on the {len(shared):,} that both runs have tested: {today}, previously {then}"
-    if now.class_mean is not None and before.class_mean is not None:
-        means = f"{_percent(now.class_mean)}, previously {_percent(before.class_mean)}"
-        line += f"\n  mean accuracy per class: {means}"
-    return line
+        line += f"; on the {len(shared):,} that both runs have tested, {then} then and {today} now"
+    return f"{line}."
 
 
-def _compare_headlines(file: Path, headline_of: Callable[[Path], str]) -> str:
-    """Do what :func:`compare_accuracy` does, for a form of data sets that has figures of its own."""
-    results = file.parent
+def _compare_headlines(file: Path, headline: str) -> str:
     before = read(file)
-    try:
-        now = {"results": sha256_of(results / "manifest.csv"), "headline": headline_of(results)}
-        if now == before or not now["headline"]:
-            return ""
+    now = {"results": sha256_of(file.with_name("manifest.csv")), "headline": headline}
+    if now == before:
+        return ""
+    with suppress(CoConError, OSError):  # results may be read-only
         write_json(file, now)
-    except (CoConError, OSError):  # the results are incomplete, or read-only
-        return ""
-    if "headline" not in before:
-        return ""
-    return f"{now['headline']}\n  the previous run had {before['headline']}"
-
-
-def _multi_label_headline(results: Path) -> str:
-    result = read_summary(results / "summary.json").multi_label
-    return result.metrics.headline if result else ""
+    return f"The previous run had {before['headline']}." if "headline" in before else ""
 
 
 def _read(file: Path) -> _Outcome | None:

@@ -2,7 +2,7 @@
 
 import logging
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, ClassVar
@@ -154,15 +154,15 @@ class Guide:
         """Return whether the run learns no classes of the user's, so that the encoders are its result."""
         return not listing.has_report(section)
 
-    def say_what_to_label(self) -> None:
-        """After the run, name the command that suggests further labels, if there is anything to label."""
+    def what_to_label(self) -> Iterator[str]:
+        """After the run, yield the command that suggests further labels, if there is anything to label."""
         section = self.config.datasets[self.name]
         if section.is_multi_label or not uses_unlabelled(section):
             return
         videos = read_manifest(self.results / "manifest.csv")
         if any(not video.label and TRAIN in video.splits.values() for video in videos):
             project = shlex.quote(str(self.results))
-            say(f"  choose what to label: cocon suggest {project} -n 20 --output label.html")
+            yield f"Or choose what to label: cocon suggest {project} -n 20 --output label.html"
         if len(classes := {video.label for video in videos} - {""}) == 1:
             log.warning("all labels are '%s': the model labels videos once there is a second class", *classes)
 

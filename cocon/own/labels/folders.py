@@ -25,7 +25,8 @@ def true_labels(
     """Return the true label of each video, spelled as its class is.
 
     A video from a table has the label of its row, or None. Any other has that of its class's folder, or else
-    the name of the folder in that place. It has None if its folder is named like a class only by chance.
+    the name of the folder in that place. It has None if it lies loose beside the classes' folders, or if
+    its folder is named like a class only by chance.
     With ``several``, the labels of rows are cells of a manifest.
 
     Raises:
@@ -36,7 +37,8 @@ def true_labels(
         folders = _folders_of_one_class(videos, classes)
     beside_classes = {folder.parent for folder in folders if folder}
     labels: list[str | None] = []
-    unclear = set()
+    enclosing = {parent for folder in folders if folder for parent in folder.parents}
+    loose = []
     for video, folder in zip(videos, folders, strict=True):
         if video.origin:  # a row of a table
             name = video.label
@@ -45,8 +47,8 @@ def true_labels(
         else:
             name = _unmatched_name(video, beside_classes) or _folder_of(video).name
         known = class_in_cell(name, classes)
-        if known and not (folder or video.origin):
-            unclear.add(name)
+        if not (folder or video.origin) and (known or _folder_of(video) in enclosing):
+            loose.append(str(video.path))
             labels.append(None)
         else:
             labels.append(known or name or None)
@@ -57,11 +59,8 @@ def true_labels(
             f"no video has one of the classes {', '.join(classes)}{others}",
             "give a folder with a folder per class, or a table with a column label",
         )
-    if unclear:
-        log.warning(
-            "%s holds other inputs too and is not taken for a class, so its own videos are not scored",
-            printable(listed(sorted(unclear))),
-        )
+    if loose:
+        log.warning("not scored, for lack of a folder that names a class: %s", printable(listed(loose, 5)))
     return labels
 
 

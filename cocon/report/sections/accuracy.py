@@ -17,9 +17,9 @@ from cocon.evaluation.authors_code import ON_PURPOSE
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, ranks_of
 from cocon.evaluation.paper import SOURCES, figures_beside
-from cocon.registry.pretrainings import PRETRAININGS, RANDOM
+from cocon.registry.pretrainings import PRETRAININGS
 from cocon.registry.protocols import PROTOCOLS
-from cocon.registry.views import ENSEMBLES, view_named
+from cocon.registry.views import ENSEMBLES
 from cocon.report.charts import element
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.style import mark_of
@@ -81,18 +81,13 @@ def _figure_title(inputs: Inputs, headline: Headline) -> str:
 
 def _single_views(headline: Headline) -> str:
     """Return what pretraining does to each view alone, which a strong ensemble hides; "" if not measured."""
-    if headline.pretraining == RANDOM or headline.table.only_view or not headline.table.has_encoders:
-        return ""
-    changes = [
-        f"{view} from {100 * cells[RANDOM].value:.1f} to {100 * cells[headline.pretraining].value:.1f} %"
-        for view, cells in headline.table.cells.items()
-        if view not in ENSEMBLES
-        and view_named(view).is_encoded
-        and cells.keys() >= {RANDOM, headline.pretraining}
-    ]
-    return (
-        f"Against an untrained encoder, pretraining takes {', '.join(changes)} in top-1." if changes else ""
+    changes = ", ".join(
+        f"{view} from {100 * untrained:.1f} to {100 * pretrained:.1f} %"
+        for view, (untrained, pretrained) in headline.gains.items()
     )
+    if not changes or headline.table.only_view:
+        return ""
+    return f"Against an untrained encoder, pretraining takes {changes} in top-1."
 
 
 def _standardised(inputs: Inputs, protocol: str) -> bool:

@@ -1,6 +1,6 @@
 """Recall and precision of each class, and what a threshold on the score would refuse."""
 
-from cocon.evaluation.class_tables import THRESHOLD_NOTE, class_note, class_table, threshold_table
+from cocon.evaluation.class_tables import THRESHOLD_NOTE, class_table, threshold_table
 from cocon.report.inputs import Inputs, Missing, Values
 
 
@@ -11,7 +11,6 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         return {}
     return {
         "classes": class_table(summary.by_class),
-        "class_note": class_note(summary.by_class),
         "thresholds": threshold_table(summary.by_class),
         "threshold_note": THRESHOLD_NOTE,
     }

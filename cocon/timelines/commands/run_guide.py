@@ -4,7 +4,7 @@ import logging
 import math
 import shlex
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -125,10 +125,10 @@ class RecordingsGuide(Guide):
         assert isinstance(listing, Untrimmed)
         return super().lacks_labels(section, listing) or bool(listing.motifs_to_find(section))
 
-    def say_what_to_label(self) -> None:
-        """Name the command that suggests excerpts, if enough time is not annotated."""
+    def what_to_label(self) -> Iterator[str]:
+        """Yield the command that suggests excerpts, if enough time is not annotated."""
         if _has_unknown_time(self.results):
-            say(f"  mark your own events: cocon suggest {shlex.quote(str(self.results))} --output label.html")
+            yield f"Or mark your events: cocon suggest {shlex.quote(str(self.results))} --output label.html"
 
 
 def _has_unknown_time(results: Path) -> bool:

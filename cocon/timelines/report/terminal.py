@@ -2,33 +2,78 @@
 
 from pathlib import Path
 
+import numpy as np
+
+from cocon.evaluation.ending import Ending, figure_in_words, gain_in_words
+from cocon.evaluation.intervals import jackknife_interval, too_few_groups
+from cocon.evaluation.summary import read_summary
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVALUATION
-from cocon.timelines.evaluation.result import Unmeasured, read_evaluation
-from cocon.timelines.evaluation.summary import figures_table, format_evaluation
-from cocon.timelines.motifs.result import current_motifs, format_motifs
+from cocon.timelines.classifier.intervals import holding
+from cocon.timelines.evaluation import summary as words
+from cocon.timelines.evaluation.matching import NEAR_FRAMES
+from cocon.timelines.evaluation.metrics import frames_in
+from cocon.timelines.evaluation.result import Evaluation, Timeline, Unmeasured, read_evaluation
+from cocon.timelines.motifs.result import NO_ACCURACY, current_motifs, format_motifs
+from cocon.timelines.recordings.events import read_events
 
 
-def format_results(results: Path) -> str:
-    """Return the tables of the motifs in a data set's folder of results, or else those of its timelines."""
+def read_ending(results: Path) -> Ending:
+    """Return the ending of the motifs in a data set's folder of results, or else that of its timelines."""
     if motifs := current_motifs(results):
-        return format_motifs(motifs)
-    return format_evaluation(read_evaluation(results / "events" / EVALUATION))
-
-
-def format_headline(results: Path) -> str:
-    """Return the first two figures of the timelines in a folder of results, or "" if it has motifs."""
-    if current_motifs(results):
-        return ""
+        figures = [f"The model has found {motifs.headline()}.", NO_ACCURACY]
+        return Ending(format_motifs(motifs), figures, [*motifs.changes, *motifs.warnings])
     evaluation = read_evaluation(results / "events" / EVALUATION)
+    tables = words.format_evaluation(evaluation)
     if isinstance(evaluation, Unmeasured):
-        return "no accuracy yet"
-    headings, cells = figures_table({"": evaluation.delivered.figures})
-    figures = ", ".join(f"{heading} {cell}" for heading, cell in zip(headings[1:3], cells[1:3], strict=True))
-    events = counted(sum(row.events for row in evaluation.delivered.figures.classes), "event")
-    recordings = counted(len(evaluation.timelines), "recording")
-    if evaluation.held_out != "test":
-        return f"{figures}, cross-validated on {events} of {recordings}"
-    if evaluation.shared_recordings:
-        return f"{figures}, on {events} in held-out time of {recordings}"
-    return f"{figures}, on {events} of {counted(len(evaluation.timelines), 'test recording')}"
+        return Ending(tables, [evaluation.no_accuracy])
+    group_of = {event.recording: event.group for event in read_events(results / "events.csv")}
+    groups = [group_of.get(timeline.recording) or timeline.recording for timeline in evaluation.timelines]
+    summary = read_summary(results / "summary.json")
+    classes = evaluation.delivered.figures.classes
+    worst = min(classes, key=lambda row: (not row.events, (row.points or row).f1 or 0))
+    figures = [
+        _main_figure(evaluation, groups),
+        gain_in_words(summary.headline()) if summary.results else "",
+        f"The weakest class is '{worst.label}', with an F1 of {(worst.points or worst).f1 or 0:.2f} "
+        f"on its {counted(worst.events, 'event')}.",
+    ]
+    remarks = [words.caveat(evaluation), *summary.notes, too_few_groups(len(set(groups)), "held-out times")]
+    remarks += [f"'{failure.label}': {' '.join(failure.causes)}" for failure in evaluation.failures]
+    headings, cells = words.figures_table({"": evaluation.delivered.figures})
+    headline = f"{headings[1]} {cells[1]} on {words.held_out_in_words(evaluation)}"
+    return Ending(tables, figures, remarks, headline=headline)
+
+
+def _main_figure(evaluation: Evaluation, groups: list[str]) -> str:
+    """Return the frame accuracy in words, or the F1 of points. ``groups`` has that of each timeline."""
+    figures = evaluation.delivered.figures
+    tested = words.held_out_in_words(evaluation)
+    if figures.only_points:
+        alarms = f"{figures.false_alarms_per_hour:.1f} false alarms an hour"
+        title = f"F1 within {NEAR_FRAMES} frames"
+        return figure_in_words(title, words.strict_f1(figures), tested, [], alarms)
+    lasting = [number for number, row in enumerate(figures.classes) if not row.points]
+    hits = [_right_frames(timeline, lasting) for timeline in evaluation.timelines]
+    hits_N = np.concatenate(hits)
+    groups_N = np.repeat(np.unique(groups, return_inverse=True)[1], list(map(len, hits)))
+    ends = []
+    if groups_N.any():  # the frames of a single group are far from independent
+        interval = jackknife_interval(lambda rows: float(hits_N[rows].mean()), groups_N)
+        ends = [interval.low, interval.high]
+    name, always = words.baseline(evaluation)
+    guess = f"{counted(len(set(groups)), 'group')}; {name} {100 * always.frame_accuracy:.1f} %"
+    return figure_in_words("Frame accuracy", figures.frame_accuracy, tested, ends, guess)
+
+
+def _right_frames(timeline: Timeline, classes: list[int]) -> np.ndarray:
+    """Return whether each annotated frame is right in all these classes, (N,)."""
+    frames_N = frames_in(np.array(timeline.known))
+    right_N = np.ones(len(frames_N), bool)
+    for number in classes:
+        true_E2, found_F2 = (
+            np.reshape([event[:2] for event in events if event[2] == number], (-1, 2))
+            for events in (timeline.true, timeline.found)
+        )
+        right_N &= (holding(true_E2, frames_N) >= 0) == (holding(found_F2, frames_N) >= 0)
+    return right_N

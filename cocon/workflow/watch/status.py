@@ -6,20 +6,12 @@ from pathlib import Path
 from typing import Any
 
 from cocon.evaluation.accuracy_table import grouped
-from cocon.registry.pretrainings import STAGE1
-from cocon.registry.rules import FINETUNING, STAGE2, RunStage, rule_named
+from cocon.registry.rules import RunStage, rule_named
 from cocon.workflow.watch.job_logs import epoch_in, position_in
 from cocon.workflow.watch.journal import Entry, Run, State
 from cocon.workflow.watch.results import results_of
 from cocon.workflow.watch.time_left import Speeds
 
-#: The trainings take most of a run, so each has a line of its own.
-_TRAININGS = {STAGE1: "stage 1", STAGE2: "stage 2", FINETUNING: "fine-tuning"}
-_ORDER = (
-    *(RunStage.VIDEOS, RunStage.SMOKE_TEST, RunStage.VIEWS),
-    *(_TRAININGS[STAGE1], _TRAININGS[STAGE2], RunStage.ENCODERS, _TRAININGS[FINETUNING]),
-    *(RunStage.ACCURACIES, RunStage.TIMELINES, RunStage.REPORT, RunStage.MODEL),
-)
 #: Seconds by which the clock of a cluster's disk may lag behind.
 _CLOCK_ERROR = 5
 
@@ -32,8 +24,8 @@ def status_of(run: Run) -> dict[str, Any]:
         if run.is_cluster and job.state == State.RUNNING and not _has_begun_its_log(job):
             job.state = State.QUEUED
     speeds = Speeds(run, now)
-    by_stage = grouped(jobs, _stage_of)
-    stages = [_stage(name, by_stage[name], speeds) for name in _ORDER if name in by_stage]
+    by_stage = grouped(jobs, lambda job: rule_named(job.rule).stage)
+    stages = [_stage(name, by_stage[name], speeds) for name in RunStage if name in by_stage]
     return {
         "command": run.command,
         "host": run.host,
@@ -67,11 +59,6 @@ def _has_begun_its_log(job: Entry) -> bool:
         return False
 
 
-def _stage_of(job: Entry) -> str:
-    rule = rule_named(job.rule)
-    return _TRAININGS.get(rule.trains, rule.stage)
-
-
 def _stage(name: str, jobs: Sequence[Entry], speeds: Speeds) -> dict[str, Any]:
     states = [State(job.state) for job in jobs]
     precedence = (State.FAILED, State.RUNNING, State.QUEUED, State.STOPPED, State.WAITING, State.DONE)
@@ -89,7 +76,7 @@ def _running(job: Entry, speeds: Speeds, now: float) -> dict[str, Any]:
     epoch = epoch_in(Path(job.log))
     return {
         "job": job.title,
-        "stage": _stage_of(job),
+        "stage": rule_named(job.rule).stage,
         "log": job.log,
         "seconds": now - job.began,
         "position": position._asdict() if position else None,
