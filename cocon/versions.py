@@ -35,7 +35,7 @@ STAGES: dict[str, int] = {
     "frame_size": 1,
     "ablation": 2,
     "curves": 1,
-    "audit": 5,
+    "audit": 6,
     "summary": 6,
     "report": 5,
     "model": 6,

@@ -260,7 +260,7 @@ def test_runs_are_planned(clone: Path, line: str, tmp_path: Path) -> None:
     arguments.insert(1 if program == "cocon" else 0, "--dry-run")
     done = subprocess.run([warm.folder() / program, *arguments], cwd=clone, capture_output=True)
     assert done.returncode == 0, done.stderr.decode()
-    assert b"Job stats" in done.stdout + done.stderr
+    assert re.search(rb"^(Job stats:|jobs: \w)", done.stdout + done.stderr, re.M)
 
 
 def plan(project: Project, target: str) -> None:

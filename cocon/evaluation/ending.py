@@ -77,7 +77,9 @@ def _of_one_label(summary: Summary) -> list[str]:
     tested = counted(result.n, "held-out clip") + (f" of {result.basis}" if result.basis else "")
     if len(headline.table.splits) > 1:
         tested += f" in {len(headline.table.splits)} splits"
-    title = "Accuracy" if summary.by_class else headline.title
+    title = "Accuracy after fine-tuning" if summary.protocol else "Accuracy"
+    if not summary.by_class:  # such as that of retrieval
+        title = headline.title
     guess = f"{headline.table.baseline} {100 * result.chance:.1f} %"
     sentences = [figure_in_words(title, result.value, tested, (result.low, result.high), guess)]
     if mean := headline.class_mean:
@@ -128,7 +130,7 @@ def gain_in_words(headline: Headline, gain: PairedDifference | None = None) -> s
         clauses.append(f"took the accuracy of {view} alone from {change} %")
     if gain:
         verdict = "" if gain.clear or not gain.difference else ", which may be chance"
-        clauses.append(f"changed that of the whole model by {100 * gain.difference:+.1f} points{verdict}")
+        clauses.append(f"changed the whole model by {100 * gain.difference:+.1f} points{verdict}")
     training = "Pretraining" if headline.table.has_encoders else "Distillation"
     return f"{training}, which needs no labels, {', and '.join(clauses)}." if clauses else ""
 

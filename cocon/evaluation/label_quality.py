@@ -19,10 +19,11 @@ from cocon.features.clips.table import Features, in_all
 
 #: The classifier is fitted on at most this many videos.
 _MOST_VIDEOS = 5000
-#: A label is disputed only if another class has at least this probability.
-_CONFIDENT = 0.7
-#: Its own probability must also be below this fraction of the mean in its class.
-_DOUBTED = 0.2
+#: Labels are doubted only if wrong ones raise the log-likelihood of all labels by this much.
+_EVIDENCE = 2.0
+#: The candidates for the share of wrong labels, and for the power that sharpens the probabilities.
+_SHARES = np.r_[0, np.geomspace(0.002, 0.3, 20)]
+_POWERS = np.geomspace(0.5, 8, 25)
 #: Fewer training videos do not show a class's variety, so one of twice its size cannot dispute its labels.
 _FEWEST_TO_DISPUTE = 10
 #: A classifier stands in for the model only if it is fitted on this share of the model's training videos.
@@ -97,24 +98,45 @@ def held_out_probabilities(
 
 
 def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[LabelIssue]:
-    """Return the videos whose held-out probabilities clearly favour another class, the clearest first.
+    """Return the videos whose label is more likely wrong than right, the clearest first.
 
-    As in confident learning (Northcutt et al. 2021, arXiv 1911.00068), a label's probability is compared with
-    the mean of its class: the labels of a class that is rare or hard to recognise are not all suspected.
+    ``probabilities`` are the held-out ones (C,) of each video.
     """
     labels = {**split.train, **split.test}
-    given = {video: float(row_C[labels[video]]) for video, row_C in probabilities.items()}
-    labels_N = np.array([labels[video] for video in given], int)
-    usual_C = np.bincount(labels_N, list(given.values())) / np.maximum(np.bincount(labels_N), 1)
     sizes = Counter(split.train.values())
+    videos = [
+        video
+        for video, row_C in probabilities.items()
+        if sizes[labels[video]] >= min(_FEWEST_TO_DISPUTE, sizes[int(row_C.argmax())] / 2)
+    ]
+    if not videos:
+        return []
+    p_NC = np.array([probabilities[video] for video in videos], float)
+    labels_N = np.array([labels[video] for video in videos])
     issues = []
-    for video, row_C in probabilities.items():
-        label = labels[video]
-        if sizes[label] < min(_FEWEST_TO_DISPUTE, sizes[int(row_C.argmax())] / 2):
-            continue
-        if row_C.max() >= _CONFIDENT and given[video] < _DOUBTED * usual_C[label]:
-            predicted = split.classes[row_C.argmax()]
-            issues.append(
-                LabelIssue(video, split.classes[label], given[video], predicted, float(row_C.max()))
-            )
+    for row in np.flatnonzero(_chances_to_be_wrong(p_NC, labels_N) > 0.5):
+        label, predicted = labels_N[row], p_NC[row].argmax()
+        given = (split.classes[label], float(p_NC[row, label]))
+        issues.append(LabelIssue(videos[row], *given, split.classes[predicted], float(p_NC[row, predicted])))
     return sorted(issues, key=lambda issue: issue.given_score - issue.predicted_score)
+
+
+def _chances_to_be_wrong(p_NC: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
+    """Return the probability that each label is wrong, (N,); zeros unless there is evidence of any.
+
+    A classifier's own mistakes look like wrong labels one by one, but it mostly gives the true class some
+    probability. So the labels are modelled as drawn from the probabilities, with a share of them then swapped
+    for any other class, and a likelihood-ratio test compares the best share with none. The probabilities are
+    sharpened along with it, since wrong labels have flattened their calibration.
+    """
+    relative_NC = p_NC / p_NC.max(1, keepdims=True)
+    given_N = relative_NC[np.arange(len(labels_N)), labels_N]
+    given_PN = np.array([given_N**power / (relative_NC**power).sum(1) for power in _POWERS]).clip(1e-300)
+    shares_S11 = _SHARES[:, None, None]
+    swapped_SPN = shares_S11 * (1 - given_PN) / (p_NC.shape[1] - 1)
+    likelihoods_SPN = swapped_SPN + (1 - shares_S11) * given_PN
+    fits_SP = np.log(likelihoods_SPN).sum(2)
+    if fits_SP.max() - fits_SP[0].max() < _EVIDENCE:
+        return np.zeros(len(labels_N))
+    best = np.unravel_index(fits_SP.argmax(), fits_SP.shape)
+    return np.asarray(swapped_SPN[best] / likelihoods_SPN[best])

@@ -207,8 +207,7 @@ def test_a_dry_run_gives_single_jobs_and_their_reasons_only_when_verbose(clips: 
     put(clips, [*WALKING, *RUNNING])
     described(clips)
     brief = cocon_run(str(clips), "-n")
-    assert brief.count("Job stats") == 1
-    assert not re.search(r"Job \d|Reason|Assuming|Config file", brief)
+    assert not re.search(r"Job stats|Job \d|Reason|Assuming|Config file", brief)
     assert re.search(r"Job \d+: Listing .*\nReason: Missing output", cocon_run(str(clips), "-n", "-v"))
 
 
@@ -279,8 +278,8 @@ def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
     assert "--subjects other differs from the subjects that the settings of hmdb51 are for" in refusal
     output = cocon_run(str(clips), "--published-models", "none", "--recipe", "small", "-n")
     assert "--published-models applies to this run only; to keep it, set `published_models`" in output
-    assert "download" not in jobs_in(output)
-    assert output.count("Job stats:") == 1
+    assert "X-CLIP" not in output
+    assert "download" not in jobs_in(cocon_run(str(clips), "--published-models", "none", "-n", "-p"))
     assert "Reason" not in output, "single jobs are shown only with -v"
     assert "this run only" not in cocon_run(str(clips), "--model-views", "mobilenet", "-n")
 
@@ -398,12 +397,11 @@ def run_of_three_jobs(progress: Progress, log: Path) -> None:
         progress.take(event)
 
 
-def test_a_file_gets_a_line_for_every_job(tmp_path: Path) -> None:
+def test_a_file_gets_the_last_words_of_a_failed_job(tmp_path: Path) -> None:
     stream = io.StringIO()
     with Progress(stream) as progress:
         run_of_three_jobs(progress, tmp_path / "a.log")
     assert stream.getvalue() == (
-        "[1/3] Extracting rgb (0:00)\n"
         "FAILED: Extracting pose \\x1b[2J\n"
         "    cocon pretrain: too few\n"
         "      hint: more\n"
@@ -411,6 +409,37 @@ def test_a_file_gets_a_line_for_every_job(tmp_path: Path) -> None:
     )
     assert progress.failed == ["Extracting pose \\x1b[2J"]
     assert progress.made == ["results/clips/report.html"]
+
+
+@pytest.mark.parametrize(("first", "name"), [({}, "pretraining"), ({"pretrain_stage1": 1}, "stage 2")])
+def test_a_file_gets_a_line_for_each_stage_and_each_long_job(
+    first: dict[str, int], name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    now = 0.0
+    monkeypatch.setattr("time.monotonic", lambda: now)
+    stream = io.StringIO()
+    progress = Progress(stream)
+    progress.take(record("run_info", stats={"extract": 2, "pretrain_stage2": 1, **first}))
+    for number, (rule, seconds) in enumerate([("extract", 5), ("extract", 5), ("pretrain_stage2", 70)]):
+        progress.take(started(number, rule, f"Job {number}", tmp_path / "a.log"))
+        now += seconds
+        progress.take(record("job_finished", job_id=number))
+    total = 3 + len(first)
+    assert stream.getvalue().splitlines() == [
+        f"[2/{total}] views: done after 0:10",
+        f"[3/{total}] Job 2 (1:10)",
+        f"[3/{total}] {name}: done after 1:20",
+    ]
+
+
+def test_a_dry_run_ends_with_downloads_disk_and_time(clips: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    described(clips)
+    monkeypatch.setenv("COCON_CACHE", str(Path("cache").absolute()))
+    *_, jobs, _, download, estimate = cocon_run(str(clips), "-n").splitlines()
+    assert re.fullmatch(r"jobs: videos \d, views \d+, pretraining 1, .*, model 1", jobs)
+    assert download.startswith("download, once, into the cache: 0.8 GB (X-CLIP B/32 0.8 GB, MobileNetV3")
+    assert re.search(r"expect roughly .* of disk", estimate)
 
 
 def test_a_terminal_shows_the_stages(tmp_path: Path) -> None:

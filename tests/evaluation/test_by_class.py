@@ -7,11 +7,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.commands.summary import format_results
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.audit import Audit, write_audit
 from cocon.evaluation.by_class import judge_classes
-from cocon.evaluation.class_tables import class_note, class_table, class_warnings, threshold_table
+from cocon.evaluation.class_tables import class_table, class_warnings, threshold_table
+from cocon.evaluation.ending import read_ending
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.report.build import render_section
 from cocon.report.inputs import Inputs
@@ -101,7 +101,6 @@ def test_thresholds_count_refusals_events_and_false_alarms() -> None:
 def test_a_clip_counts_once_over_splits() -> None:
     result = judge_classes([TESTED, TESTED], SIZES, {})
     assert class_table(result)[1] == ["fall", "2", "50.0", "50.0"]
-    assert class_note(result) == ""
 
 
 def test_a_class_that_cannot_be_held_out_is_not_called_seldom_found() -> None:
@@ -118,8 +117,7 @@ def test_equal_classes_have_no_mean_of_their_own_and_the_worst_come_first() -> N
     )
     result = judge_classes([scores], dict.fromkeys(names, 4), {})
     assert result.mean is None
-    assert "".join(row[0] for row in class_table(result, 10)[1:]) == "ldabcefghi"
-    assert class_note(result, 10) == "These are the worst 10 of 12 classes."
+    assert "".join(row[0] for row in class_table(result)[1:]) == "ldabcefghijk"
 
 
 def summarise(folder: Path, kind: str, *source: object) -> str:
@@ -134,7 +132,7 @@ def summarise(folder: Path, kind: str, *source: object) -> str:
     inputs = ["--manifest", folder / "manifest.csv", "--audit", folder / "audit.json"]
     outputs = ["--output", folder / "summary.json", "--csv", folder / "summary.csv"]
     assert run("summary", *source, "--setting", json.dumps(setting), *inputs, *outputs) == 0
-    return format_results(folder)
+    return read_ending(folder).format()
 
 
 def test_a_users_unequal_classes_lead_with_their_mean(tmp_path: Path) -> None:
@@ -150,7 +148,7 @@ def test_a_users_unequal_classes_lead_with_their_mean(tmp_path: Path) -> None:
 
 
 def test_a_benchmark_keeps_its_tables_and_its_top_1(tmp_path: Path) -> None:
-    text = summarise(tmp_path, "demo", "--metrics", tmp_path / "linear.json")
+    text = summarise(tmp_path, "hmdb51", "--metrics", tmp_path / "linear.json")
     assert text.startswith("demo: Linear probe")
     assert "recall" not in text
 

@@ -77,11 +77,11 @@ def test_table_is_aligned_and_in_per_cent(capsys: pytest.CaptureFixture[str]) ->
     linear, retrieval, result = printed(capsys).split("\n\n")
     assert linear.splitlines() == [
         "demo: Linear probe, top-1, % (split 1; 78 test videos; 95 % intervals)",
-        "view      random (untrained)         cocon",
-        "------------------------------------------",
-        "rgb             25.0 (15-35)  50.0 (40-60)",
-        "ensemble           -          87.5 (78-98)",
-        "chance          10.0          10.0",
+        "view      random (untrained)          cocon",
+        "-------------------------------------------",
+        "rgb            25.0 [15, 35]  50.0 [40, 60]",
+        "ensemble          -           87.5 [78, 98]",
+        "chance         10.0           10.0",
         "98 % of the listed test videos could be evaluated.",
     ]
     assert retrieval.splitlines()[0].startswith("demo: Retrieval, R@1, %")
@@ -99,7 +99,7 @@ def test_means_over_splits_have_the_deviation_of_a_sample() -> None:
     assert (both["top1"], both["sd"]) == pytest.approx((0.55, 0.05 * 2**0.5))
     assert (one["pretraining"], one["splits"], one["top1"], one["sd"]) == ("random", ["1"], 0.2, None)
     assert "mean of splits 1, 2" in format_tables(two)
-    assert "55.0 (sd 7.1)" in format_tables(two)  # sqrt(2) * 5
+    assert "55.0 ±7.1" in format_tables(two)  # sqrt(2) * 5
 
 
 @pytest.mark.parametrize("splits", ["111", "123"], ids=["one split", "a split per person"])
@@ -325,7 +325,7 @@ def test_the_weights_of_an_ensemble_are_mean_shares_over_the_splits() -> None:
 
     views = [_result("cocon", view, "linear", 0.5) for view in ("rgb", "flow", "mask")]
     lines = format_tables([*views, fused("1", "rgb"), fused("2", "rgb", "flow")]).splitlines()
-    assert [line.split()[-1] for line in (lines[1], *lines[3:6])] == ["weight", "0.75", "0.25", "0.00"]
+    assert "weights in cocon: rgb 0.75, flow 0.25, mask 0.00" in lines
     assert Result.from_row(fused("1", "rgb").row()) == fused("1", "rgb")
 
 
@@ -342,11 +342,10 @@ def test_our_figures_and_published_ones_stand_apart_in_100_columns(
     assert max(map(len, text.splitlines())) <= 100
     words = " ".join(text.split())
     assert text.count("\nview ") == 1
-    means = "20.0 " if len(trained) == 1 else ""
-    assert f"ensemble_trained 25.0 (15-35) {means}50.0 (40-60)" in words
-    absent = "- -" if len(trained) == 1 else "-"
-    assert f"Pretrained models dinov2 {absent} 55.0" in words
-    assert f"All views together ensemble {absent} 80.0" in words
+    assert "ensemble_trained 25.0 [15, 35] 50.0 [40, 60]" in words
+    assert "Pretrained models dinov2 - 55.0" in words
+    assert "All views together ensemble - 80.0" in words
+    assert "All views together ensemble - 20.0" in words.partition("mean per class:")[2]
     assert "labels of Kinetics-400" in words
     assert words.endswith(
         "By origin: CoCon's encoders alone 50.0, keypoint statistics alone 60.0, without pretrained models "
@@ -381,37 +380,42 @@ def test_pretrainings_stand_side_by_side_within_the_terminal(
         "\n"
     )
     assert max(len(line) for line in lines if "authors' code" not in line) <= width
-    assert [line.split() for line in lines if line.startswith("view ")] == [["view", *FIVE[:count]]]
+    heads = [line.replace("(untrained)", "").split() for line in lines if line.startswith("view ")]
+    assert heads == [["view", *FIVE[:count]]]
     assert sum(" model " in f" {line}" for line in lines) == 1, "the published figures are in one block"
 
 
 def test_further_figures_stand_below_the_accuracies_that_they_do_not_fit_beside() -> None:
     results = of_unequal_classes(FIVE)
     assert format_tables(results, 80).splitlines()[1:-1] == [
-        "view            random           cpc         cocon  cocon_centred      cmc_sync",
-        "-------------------------------------------------------------------------------",
-        "rgb       30.0 (20-40)  31.0 (21-41)  32.0 (22-42)   33.0 (23-43)  34.0 (24-44)",
-        "flow      50.0 (40-60)  51.0 (41-61)  52.0 (42-62)   53.0 (43-63)  54.0 (44-64)",
-        "ensemble  60.0 (50-70)  61.0 (51-71)  62.0 (52-72)   63.0 (53-73)  64.0 (54-74)",
+        "view                   random       cpc     cocon  cocon_centred  cmc_sync",
+        "--------------------------------------------------------------------------",
+        "rgb                      30.0      31.0      32.0           33.0      34.0",
+        "flow                     50.0      51.0      52.0           53.0      54.0",
+        "ensemble                 60.0      61.0      62.0           63.0      64.0",
+        "most frequent class      10.0      10.0      10.0           10.0      10.0",
+        "spread:",
+        "rgb                  [20, 40]  [21, 41]  [22, 42]       [23, 43]  [24, 44]",
+        "flow                 [40, 60]  [41, 61]  [42, 62]       [43, 63]  [44, 64]",
+        "ensemble             [50, 70]  [51, 71]  [52, 72]       [53, 73]  [54, 74]",
         "mean per class:",
-        "rgb       25.0          25.0          25.0           25.0          25.0",
-        "flow      45.0          45.0          45.0           45.0          45.0",
-        "ensemble  55.0          55.0          55.0           55.0          55.0",
-        "weights: rgb 0.25, flow 0.75",
-        "most frequent class: 10.0",
+        "rgb                      25.0      25.0      25.0           25.0      25.0",
+        "flow                     45.0      45.0      45.0           45.0      45.0",
+        "ensemble                 55.0      55.0      55.0           55.0      55.0",
+        "weights in cpc, cocon, cocon_centred, cmc_sync: rgb 0.25, flow 0.75",
     ]
     results[-1] = replace(results[-1], weights={"rgb": 1, "flow": 1})
-    words = " ".join(format_tables(results, 60).split())
-    assert "95 % interval: rgb 20-40 21-41 22-42 23-43 24-44 flow" in words
-    assert "weight: rgb 0.25 0.25 0.25 0.50 flow 0.75 0.75 0.75 0.50" in words
-    heads = [line.split()[1:] for line in format_tables(results, 40).splitlines() if line.startswith("view")]
+    assert "cocon_centred: rgb 0.25, flow 0.75\nweights in cmc_sync: rgb 0.50, flow 0.50" in format_tables(
+        results
+    )
+    heads = [line.split()[1:] for line in format_tables(results, 50).splitlines() if line.startswith("view")]
     assert heads == [FIVE[:3], FIVE[3:]]
 
 
 def test_an_interval_ends_at_100(capsys: pytest.CaptureFixture[str]) -> None:
     perfect = replace(_result("cocon", "rgb", "linear", 1.0), ci95=(0.342, 1.0))
     text = printed(capsys, results=[perfect])
-    assert "100.0 (34-100)" in text
+    assert "100.0 [34, 100]" in text
     assert "95 % interval 34.2 to 100.0" in text
 
 

@@ -23,7 +23,7 @@ from tests import warm
 from tests.datasets.cases import film
 from tests.inference.project import write_video
 from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
-from tests.workflow.conftest import Workflow, jobs_in
+from tests.workflow.conftest import Workflow, jobs_in, started_jobs
 
 TRAINING = {
     "clip": {"blocks": 4, "frames_per_block": 4, "stride": 1, "predicted_blocks": 1, "crop": {"rgb": 32}},
@@ -209,7 +209,7 @@ def test_an_upgrade_plans_only_what_a_fault_has_touched(
     assert bool(steps) == bool(rules)
     shutil.rmtree(finished.folder / ".snakemake")
     make_all_files_new(finished.folder)
-    said = finished.run("--dry-run", *command.split())
+    said = finished.shown(*command.split())
     assert ({} if "Nothing to be done" in said else jobs_in(said)) == planned
     assert "would stop" not in said
 
@@ -313,7 +313,7 @@ def test_a_split_that_divided_persons_is_corrected_once(project: Callable[[str],
 
     said = finished.run(*TAKES.split())
     assert "clips that belong together were in different groups" in said
-    assert "Pretraining" in said
+    assert "Pretraining" in started_jobs(finished.folder)
     assert {shard: shard.stat().st_mtime_ns for shard in shards} == shards
     (tested,) = persons_in(manifest, "test")
     others = {"subject01", "subject02", "subject03", "subject04"} - {tested}
@@ -449,7 +449,8 @@ def test_a_copy_stays_finished_and_its_videos_keep_their_times(project: Callable
     target = f"eval_{copied.name}"
     make_all_files_new(copied.folder)
     times = {video: video.stat().st_mtime_ns for video in (copied.folder / copied.videos).rglob("*.mp4")}
-    assert "Extracting" not in copied.run(target)
+    copied.run(target)
+    assert "Extracting" not in started_jobs(copied.folder)
     assert copied.plan(target) == {}
     assert {video: video.stat().st_mtime_ns for video in times} == times
 

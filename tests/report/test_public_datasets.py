@@ -27,7 +27,6 @@ ADVICE = [
     "before you change the split",
     "what to do next",
     "Would more labels help?",
-    "clearly disagrees with 1 label",
 ]
 
 
@@ -56,11 +55,3 @@ def test_facts_of_a_public_data_set_are_neither_warnings_nor_advice(
     assert (f"About {title}" in page.texts("h3")) == bool(title)
     for finding in ("2 of 80 test videos are copies", "length alone gives away", "8 clips of one camera"):
         assert said.count(finding) == 2
-
-
-def test_the_demo_does_not_doubt_its_own_labels(tmp_path: Path) -> None:
-    setting = {"kind": "demo", "pretrained_on": "demo", "layers": [1, 1, 1, 1], "pixels": 64, "views": 1}
-    write_json(tmp_path / "summary.json", {"rows": [ROW], "setting": setting, "label_issues": 8})
-    terminal = format_summary(Inputs(tmp_path).summary)
-    assert "The demo's labels are right, so where the report doubts 8 labels, the model is wrong." in terminal
-    assert "disagrees" not in terminal

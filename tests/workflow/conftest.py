@@ -157,7 +157,7 @@ class Workflow:
 
     def plan(self, *arguments: str) -> dict[str, int]:
         """Number of jobs by rule in a dry run."""
-        output = self.run("--dry-run", *arguments)
+        output = self.shown(*arguments)  # without the commands, `cocon run` counts only stages
         return {} if "Nothing to be done" in output else jobs_in(output)
 
     def shown(self, *arguments: str) -> str:
@@ -187,6 +187,12 @@ def runs(output: str, command: str, *options: str) -> bool:
     """Whether a plan with its shell commands has one that begins like this and has these options."""
     found = " ".join(output.split()).split(command)[1:]
     return any(all(option in text.split(" > ")[0] for option in options) for text in found)
+
+
+def started_jobs(folder: Path = Path()) -> str:
+    """A line for each job of the last run in a folder, such as "Job 3: Listing ...", from Snakemake's log."""
+    log = max((folder / ".snakemake/log").glob("*.log"))
+    return "".join(re.findall(r"^Job \d+: .*\n", log.read_text(), re.M))
 
 
 def jobs_in(output: str) -> dict[str, int]:

@@ -173,9 +173,9 @@ def test_from_a_folder_of_videos_to_the_report(forked: Path, tmp_path: Path) -> 
 
     first = ended(*command, folder=tmp_path)
     assert "clips.csv: new, 8 videos of 2 classes, 6 to train and 2 to test" in first
-    steps = re.findall(r"^\[(\d+)/(\d+)\] (.+) \(", first, re.M)
+    steps = re.findall(r"^\[(\d+)/(\d+)\] (.+): done after", first, re.M)
     assert steps[-1][0] == steps[-1][1]
-    assert {text for *_, text in steps[-2:]} == {"Writing the report of clips", "Fitting the model of clips"}
+    assert {stage for *_, stage in steps[-2:]} == {"report", "model"}
     report = tmp_path / "results" / "clips" / "report.html"
     assert f"report: {report}\n" in first
     assert report.stat().st_size > 10_000
@@ -183,8 +183,10 @@ def test_from_a_folder_of_videos_to_the_report(forked: Path, tmp_path: Path) -> 
 
     second = ended(*command, folder=tmp_path)
     assert "Nothing to be done" in second
-    assert "cocon predict" not in second
-    assert f"report: {report}\n" in second
+    ending = second[second.index("Accuracy: ") :].partition("\n\n")[0]
+    assert ending.partition("\nNext, ")[0] in first
+    assert "Linear probe" not in first + second
+    assert "clips: Linear probe, top-1" in ended(*command, "-v", folder=tmp_path)
 
 
 @pytest.fixture(scope="module")

@@ -154,7 +154,9 @@ def test_tracks_are_searched_embedded_and_exported() -> None:
 def test_a_change_reruns_what_depends_on_it() -> None:
     def planned() -> set[str]:
         return set(
-            re.findall(r"^(extract_signals|pretrain_stage2|instants|events) +\d", cocon_run(*RUN, "-n"), re.M)
+            re.findall(
+                r"^(extract_signals|pretrain_stage2|instants|events) +\d", cocon_run(*RUN, "-np"), re.M
+            )
         )
 
     Path("events.csv").write_text(Path("events.csv").read_text().replace(",5,8,", ",5,8.2,"))

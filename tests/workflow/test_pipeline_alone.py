@@ -56,7 +56,7 @@ def test_the_deleted_parts_are_out_of_reach(copy: Path, tmp_path: Path) -> None:
 
 
 def test_the_demo_is_planned(copy: Path, tmp_path: Path) -> None:
-    assert "pretrain_stage" in cocon(copy, tmp_path, "run", "eval_demo", "--dry-run")
+    assert "pretrain_stage" in cocon(copy, tmp_path, "run", "eval_demo", "--dry-run", "-p")
 
 
 def test_hmdb51_from_archives_to_the_report(copy: Path, tmp_path: Path) -> None:

@@ -11,6 +11,7 @@ import pytest
 
 from tests import warm
 from tests.releases.test_projects import project_of
+from tests.workflow.conftest import started_jobs
 
 pytestmark = pytest.mark.thorough
 
@@ -24,7 +25,7 @@ def cocon(command: str, *, fails: bool = False) -> str:
     output = done.stdout + done.stderr
     assert bool(done.returncode) == fails, output
     assert "Traceback" not in output
-    return output
+    return output + started_jobs()
 
 
 def follow_hint(output: str) -> str:
@@ -33,7 +34,7 @@ def follow_hint(output: str) -> str:
 
 def jobs_done(output: str) -> list[str]:
     """The first word of each job that has run."""
-    return re.findall(r"^\[\d+/\d+\] (\w+)", output, re.M)
+    return re.findall(r"^Job \d+: (\w+)", output, re.M)
 
 
 def cut_short(file: Path) -> None:

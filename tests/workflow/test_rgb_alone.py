@@ -88,7 +88,7 @@ def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
     output = said(tmp_path, f"{RUN} --model-views rgb")
     assert "uses only rgb. Only in pretraining: mask." in output
     assert "these help to label them: mask. Not used: xclip, mobilenet." in output
-    assert "With an untrained encoder, rgb gives" in output
+    assert "took the accuracy of rgb alone from" in output
     results = tmp_path / "results/videos"
     assert {row["view"] for row in read_csv(results / "summary.csv")} == {"rgb", "ensemble"}
     assert (results / "pretrain/cmc_sync/mask.safetensors").exists()
@@ -122,7 +122,7 @@ def test_the_estimator_fits_a_model_of_its_model_views(tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_a_finetuned_model_gives_the_scores_of_its_table_with_and_without_torch(tmp_path: Path) -> None:
     start(tmp_path, merged(SMALL, FINETUNED))
-    assert "Fine-tuning, top-1, all views" in said(tmp_path, f"{RUN} --published-models none")
+    assert "Fine-tuning, top-1, all views" in said(tmp_path, f"{RUN} --published-models none -v")
     results = tmp_path / "results/videos"
     tested = np.load(results / "evaluation/random/ensemble/finetune_split1.npz")
     videos = [str(tmp_path / "videos" / f"{video}.mp4") for video in tested["ids"]]

@@ -17,7 +17,7 @@ from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.motifs.result import read_motifs
 from cocon.timelines.recordings.events import read_events
 from tests.releases.test_projects import project_of
-from tests.workflow.conftest import Workflow, document_with, write_table
+from tests.workflow.conftest import Workflow, document_with, started_jobs, write_table
 
 
 def test_a_list_that_has_changed_since_the_planning_is_planned_anew(
@@ -61,5 +61,6 @@ def test_a_damaged_result_of_timelines_is_deleted_and_made_again(
         assert deletion == "delete it"
         file.unlink()
     assert "`cocon run`" in rerun
-    assert "Pretraining" not in project.run(f"{dataset}/")
+    project.run(f"{dataset}/")
+    assert "Pretraining" not in started_jobs(project.folder)
     assert read(file)

@@ -47,7 +47,7 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     output = said(tmp_path, f"{RUN} --model-views mobilenet")
     results = tmp_path / "results/videos"
     assert "The view mask is distilled into mobilenet." in output
-    assert "Without distillation, the model gives" in output
+    assert "Distillation, which needs no labels, changed the whole model by" in output
     assert "All views together give" in output
     for view in ("mobilenet", "mobilenet.parts", "mobilenet.movement"):
         (log,) = results.glob(f"logs/features/*_{view}.log")

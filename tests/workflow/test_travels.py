@@ -39,6 +39,7 @@ from tests.workflow.conftest import (
     config_with,
     jobs_in,
     official_lists,
+    started_jobs,
     with_keys,
 )
 
@@ -194,7 +195,8 @@ class Travels(RuleBasedStateMachine):
             shutil.copy2(away.folder / name, home.folder / name)
         os.truncate(home.folder / arrived[-1], (home.folder / arrived[-1]).stat().st_size // 2)
 
-        assert "Pretraining" not in home.run(home.target)
+        home.run(home.target)
+        assert "Pretraining" not in started_jobs(home.folder)
         results = [name for name in names if "made" not in name.parts]
         compared = [name for name in results if "evaluation" in name.parts or name.stem == "summary"]
         for name in compared:

@@ -103,10 +103,10 @@ def test_each_unused_file_is_counted_under_its_reason() -> None:
     with ShardWriter(shard, view="rgb", video_ids=["walk/1"], parameters={}, codec="delta") as writer:
         writer.skip("walk/1", "it has no index")
         writer.finish(max_failed_fraction=1)
-    assert account_for_files(config, "videos").splitlines()[1:] == [
-        "  cannot be read (1): videos/walk/1.mp4",
-        "  neither trained on nor tested, by their split (1): videos/run/0.mp4",
-        "  not a video, or another format of one (1): videos/run/9.mp4.part",
+    assert account_for_files(config, "videos").partition(".csv): ")[2].split("; ") == [
+        "cannot be read (1): videos/walk/1.mp4",
+        "neither trained on nor tested, by their split (1): videos/run/0.mp4",
+        "not a video, or another format of one (1): videos/run/9.mp4.part",
     ]
     assert "walk/1.mp4,cannot be read,it has no index" in Path("results/videos/unused_files.csv").read_text()
 
@@ -117,4 +117,4 @@ def test_of_all_kinds_of_projects_only_a_stray_sensor_is_unused() -> None:
         assert account_for_files(run(name), name) == ""
     shutil.copy(next(Path("imu").rglob("*.csv")), "imu/stray.csv")
     account = account_for_files(run("paired"), "paired")
-    assert account.splitlines()[1:] == ["  empty, or not the imu of any video (1): imu/stray.csv"]
+    assert account.endswith(".csv): empty, or not the imu of any video (1): imu/stray.csv")

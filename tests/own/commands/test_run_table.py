@@ -44,7 +44,7 @@ def test_whole_recordings_are_tested_and_the_table_stays_the_users() -> None:
     assert "eval_recordings" in output
     assert output.count("'File' is read as video") == 1
     assert ids_under_test() == [f"rec1@{s}.000-{s + 1}.000" for s in range(4)]
-    assert "eval_recordings" in cocon_run("recordings", "-n")
+    assert "eval_recordings" in cocon_run("recordings", "-n", "-p")
     assert not Path("recordings.csv").exists()
 
     write_table("1")
@@ -59,7 +59,7 @@ def test_whole_recordings_are_tested_and_the_table_stays_the_users() -> None:
     write_table("1234")
     forget_draft(Path("recordings.yaml"))
     Path("other.csv").write_bytes(Path("actions.csv").read_bytes())
-    assert "eval_recordings" in cocon_run("recordings", "--table", "other.csv", "-n")
+    assert "eval_recordings" in cocon_run("recordings", "--table", "other.csv", "-n", "-p")
     settings = Path("recordings.yaml")  # as of a project of 0.5.0
     settings.write_text(settings.read_text().replace("untrimmed: true", "auto_split: true"))
     refused = cocon_run("recordings", "--table", "other.csv", "-n", status=2)

@@ -63,6 +63,14 @@ def test_a_folder_that_matches_no_class_is_named(caplog: pytest.LogCaptureFixtur
         true_labels(videos_from(["ward"]), CLASSES)
 
 
+def test_a_loose_clip_beside_the_classes_is_named_and_not_scored(caplog: pytest.LogCaptureFixture) -> None:
+    Path("acted/loose.mp4").touch()
+    videos = videos_from(["acted"])
+    labels = dict(zip([video.path.name for video in videos], true_labels(videos, CLASSES), strict=True))
+    assert (labels["loose.mp4"], labels["sit_down.mp4"]) == (None, "sit_down")
+    assert "not scored, for lack of a folder that names a class: 'acted/loose.mp4'" in caplog.text
+
+
 @pytest.mark.parametrize("given", ["acted/Fall", "acted/Fall/Ann", "acted/Fall/fall.mp4"])
 def test_one_class_can_be_scored_alone_but_labels_no_adaptation(given: str) -> None:
     videos = videos_from([given])

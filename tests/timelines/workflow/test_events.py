@@ -24,6 +24,7 @@ from cocon.own.tables.inputs import videos_from
 from tests.commands.test_run import cocon_run
 from tests.tiny_published import tiny_model
 from tests.video_files import write
+from tests.workflow.conftest import started_jobs
 
 pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("warm_python")]
 
@@ -84,7 +85,7 @@ def test_one_behaviour_is_enough_and_unmarked_movement_is_background(project: tu
     _, output = project
     assert "7 events of 1 behaviour in 3 recordings; 1 min 30 s of unmarked time is background" in output
     assert "24 s is unknown, and no classifier learns from it (1 recording without labels)" in output
-    assert "Timelines: 2 events in 24 s of 1 recording, kept for the test" in output
+    assert "% on 2 events in 24 s of 1 recording, kept for the test" in " ".join(output.split())
     assert "day3@0.000-" in Path("results/rec/pretraining.csv").read_text()
     for page in ("report.html", "model/README.md"):
         assert "always background" in Path("results/rec", page).read_text()
@@ -251,7 +252,7 @@ def test_a_deleted_evaluation_is_made_again(
 ) -> None:
     monkeypatch.chdir(shutil.copytree(project[0], tmp_path / "copy"))
     shutil.rmtree("results/rec/events")
-    jobs = cocon_run(*RUN, "-n")
+    jobs = cocon_run(*RUN, "-n", "-p")
     assert "\nevents " in jobs
     assert "\ninstants " not in jobs
 
@@ -311,11 +312,12 @@ def test_after_a_correction_the_model_comes_before_the_probes_of_untrained_encod
     first = dict(np.load(classifier))
     for text in (table.replace(",8,11,", ",8,10,"), table):
         Path("events.csv").write_text(text)
-        said = cocon_run(*RUN)
+        cocon_run(*RUN)
+        said = started_jobs()
         assert said.index("Learning the timelines") < said.index("Evaluating random/rgb")
         assert said.index("Fitting the model") < said.index("Evaluating random/rgb")
         assert said.index("Fitting the model") < said.index("Writing the report")
         is_first = all(np.array_equal(array, first[name]) for name, array in np.load(classifier).items())
         assert is_first == (text == table), "the same table gives the same model"
     assert [row["protocol"] for row in cocon.load(classifier.parent).metrics_] == ["segmentation", "timeline"]
-    assert "\nsegmentation " not in cocon_run(*RUN, "-n")
+    assert "\nsegmentation " not in cocon_run(*RUN, "-n", "-p")

@@ -20,7 +20,7 @@ def test_the_agreement_stands_beside_the_model(tmp_path: Path, monkeypatch: pyte
     second = [f"{row},<Ben>" for row in rows if "arena_0" in row and "rear" not in row]
     Path("two.csv").write_text("\n".join([f"{head},Observer ID", *second, *(f"{row},Anna" for row in rows)]))
     learned = events_without_split()
-    output = cocon_run("rec", "--table", "two.csv", "--configfile", "short.yaml", "--cores", "1")
+    output = cocon_run("rec", "--table", "two.csv", "--configfile", "short.yaml", "--cores", "1", "-v")
     assert events_without_split() == learned
     assert "\nsecond observer " in output
     assert "The second observer (&#39;&lt;Ben&gt;&#39;) is" in Path("results/rec/report.html").read_text()

@@ -65,7 +65,7 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     said = run()
     assert said.startswith("Since the last run of videos: 1 new clip")
     assert "The encoders are kept" in said
-    assert "the previous run had" in said
+    assert "The previous run had" in said
     assert (classes(), extracted(), encoder.stat().st_mtime_ns) == (["a", "c"], ["a/x16y"], trained_at)
     moved = read_features(RESULTS / "features/stage1/rgb.h5").vectors(
         [name.replace("b/", "c/") for name in features.ids]
@@ -73,7 +73,7 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     np.testing.assert_array_equal(moved, features.vectors(features.ids))
     assert "Nothing to be done" in run("-n")
 
-    asked = cocon_run("videos", "-n", "--forcerun", "pretrain_stage1")
+    asked = cocon_run("videos", "-n", "-p", "--forcerun", "pretrain_stage1")
     assert "index_for_pretraining" in jobs_in(asked), "it learns from the clips of today"
     film("d", range(17, 23))
     said = run()
@@ -85,7 +85,7 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     Path("validation.yaml").write_text("datasets: {videos: {evaluate_on: validation}}")
     said = run("--configfile", "validation.yaml")
     assert f"The encoders are pretrained again: they have seen '{learned}'" in said
-    assert "the previous run had" not in said, "that was a test accuracy"
+    assert "The previous run had" not in said, "that was a test accuracy"
     for text in (said, (RESULTS / "model/README.md").read_text(), (RESULTS / "report.html").read_text()):
         assert "means your validation videos" in text
 
@@ -173,7 +173,7 @@ def test_an_earlier_project_follows_its_folders_when_asked(
     )
     assert Path("clips.csv").read_bytes() == table
 
-    said = cocon_run(*command, "--follow-folders", "-n")
+    said = cocon_run(*command, "--follow-folders", "-n", "-p")
     assert "The encoders are kept" in said
     assert not {"pretrain_stage2", "initialise"} & jobs_in(said).keys()
     cocon_run(*command, "--follow-folders", "--until", "index")

@@ -79,7 +79,7 @@ def test_labels_come_in_rounds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     assert f"The encoders are pretrained again: they have seen '{learned[2]}', now held out." in run("-n")
     Path("second.csv").write_text(table)
     (RESULTS / "pretraining.csv").unlink()
-    assert "pretrain_stage1" in jobs_in(cocon_run("videos", "-n"))
+    assert "pretrain_stage1" in jobs_in(cocon_run("videos", "-n", "-p"))
 
 
 @pytest.mark.thorough
