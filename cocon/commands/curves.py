@@ -61,7 +61,7 @@ def run(args: argparse.Namespace) -> None:
         for curve in curves:
             spread = f" ± {100 * curve.sds[-1]:.1f}" if curve.sds else ""
             share = f"{100 * curve.means[0]:.1f} to {100 * curve.means[-1]:.1f}{spread} %"
-            say(f"{curve.view}, {curve.pretraining}: {share} of the nearest videos are of the same class")
+            say(f"{curve.view}, {curve.training}: {share} of the nearest videos are of the same class")
         charts = same_class_figure.charts_of(curves, logs)
     paper_figure.write_figure(args.output, charts.choose(args.panels), args.style)
     say(charts.caption)

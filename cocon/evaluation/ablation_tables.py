@@ -32,10 +32,7 @@ def format_ablation(ablation: AblationResult) -> str:
         if cells[0].is_accuracy and cells[0].nearest == 1:
             tables += [_accuracies(ablation, cells, agreement), *_differences(ablation, cells)]
     tables += [_likeness(measures[measure]) for measure in (NEAR, COSINE) if measure in measures]
-    parts = [*map(as_text, tables), *_notes_on_videos(ablation)]
-    if ablation.warnings:
-        parts.append("\n".join(f"Warning: {warning}" for warning in ablation.warnings))
-    return "\n\n".join(parts)
+    return "\n\n".join([*map(as_text, tables), "\n".join(notes_of(ablation))]).rstrip()
 
 
 def notes_of(ablation: AblationResult) -> list[str]:

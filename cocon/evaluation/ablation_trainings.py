@@ -83,7 +83,7 @@ def curves_of(trainings: Mapping[str, Sequence[Path]]) -> list[TrainingCurve]:
             for line, points in _lines_in(log).items():
                 runs[line].append(points)
         for measure, view in sorted(runs, key=lambda line: rank("view", line[1]) if line[1] else (-1, "")):
-            curves.append(_mean(name, measure, view, runs[measure, view]))
+            curves.append(mean_curve(name, measure, view, runs[measure, view]))
     return [curve for curve in curves if curve.steps]
 
 
@@ -109,7 +109,7 @@ def _lines_in(log: Path) -> dict[tuple[str, str], _Points]:
     return lines
 
 
-def _mean(training: str, measure: str, view: str, runs: Sequence[_Points]) -> TrainingCurve:
+def mean_curve(training: str, measure: str, view: str, runs: Sequence[_Points]) -> TrainingCurve:
     """Average the runs over the epochs that all have. Of a long training, evenly spaced epochs are kept."""
     epochs = sorted(set.intersection(*map(set, runs)))
     epochs = sorted({*epochs[:: math.ceil(len(epochs) / _MOST_POINTS) or 1], *epochs[-1:]})

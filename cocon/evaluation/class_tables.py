@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from cocon.evaluation.by_class import ByClass, ClassCounts
 from cocon.evaluation.intervals import wilson_interval
 from cocon.text.terminal import printable
-from cocon.text.words import listed
+from cocon.text.words import listed, per_cent
 
 #: A class is seldom found if its recall is at most this.
 _SELDOM = 0.5
@@ -25,8 +25,8 @@ def class_table(result: ByClass) -> list[list[str]]:
     """Return the headings, and a row for each class, the worst first."""
     rows = [["class", "clips", "recall %", "precision %"]]
     for counts in result.classes:
-        name = printable(counts.name)
-        rows.append([name, f"{counts.clips:,}", _percent(counts.recall), _percent(counts.precision)])
+        shares = [per_cent(share, "-") for share in (counts.recall, counts.precision)]
+        rows.append([printable(counts.name), f"{counts.clips:,}", *shares])
     return rows
 
 
@@ -69,16 +69,12 @@ def threshold_table(result: ByClass) -> list[list[str]]:
     rows = [headings]
     for counts in result.thresholds:
         rest = counts.clips - counts.refused
-        accuracy = counts.right / rest if rest else None
-        row = [str(counts.threshold or "none"), f"{counts.refused:,} of {counts.clips:,}", _percent(accuracy)]
+        accuracy = per_cent(counts.right / rest) if rest else "-"
+        row = [str(counts.threshold or "none"), f"{counts.refused:,} of {counts.clips:,}", accuracy]
         if counts.mean_recall is not None:
-            row.append(_percent(counts.mean_recall))
+            row.append(per_cent(counts.mean_recall, "-"))
         for event in counts.events:
             row.append(f"{event.found:,} of {event.clips:,}")
             row.append(f"{event.false_alarms:,} of {counts.clips - event.clips:,}")
         rows.append(row)
     return rows
-
-
-def _percent(fraction: float | None) -> str:
-    return "-" if fraction is None else f"{100 * fraction:.1f}"

@@ -7,12 +7,9 @@ from pathlib import Path
 
 from cocon.evaluation.accuracy_table import terminal_width, wrapped
 from cocon.evaluation.audit import Audit, read_audit
-from cocon.evaluation.headline import Headline
 from cocon.evaluation.multi_label import MultiLabelResult
-from cocon.evaluation.paired import PairedDifference
 from cocon.evaluation.summary import Summary, read_summary
 from cocon.evaluation.summary_text import format_summary
-from cocon.registry.views import PHOTOGRAPH
 from cocon.text.messages import level
 from cocon.text.words import counted, listed
 
@@ -88,8 +85,7 @@ def _of_one_label(summary: Summary) -> list[str]:
             figure_in_words(mean.title, mean.value, tested, ends, f"chance {100 * mean.chance:.1f} %"),
             f"Of all these clips, {100 * result.value:.1f} % are right ({guess}).",
         ]
-    gain = summary.gains.get(headline.table.protocol, {}).get(headline.pretraining)
-    sentences += [gain_in_words(headline, gain), headline.beside_all_views]
+    sentences += [summary.gain_of(headline, brief=True), headline.beside_all_views]
     classes = summary.by_class.classes if summary.by_class else []
     if worst := next((counts for counts in classes if counts.found < counts.clips), None):
         found = f"found in {worst.found:,} of its {counted(worst.clips, 'clip')}"
@@ -116,23 +112,6 @@ def figure_in_words(title: str, value: float, tested: str, ends: Sequence[float]
     """Return the first sentence of an ending. ``value`` and any ``ends`` of its interval are from 0 to 1."""
     interval = f"95 % interval {100 * ends[0]:.0f} to {100 * ends[1]:.0f}; " if ends else ""
     return f"{title}: {100 * value:.1f} % on {tested} ({interval}{guess})."
-
-
-def gain_in_words(headline: Headline, gain: PairedDifference | None = None) -> str:
-    """Return what pretraining gave to one encoder, and its ``gain`` for the model; "" if neither is known.
-
-    The encoder is that of rgb, or else the first. The best of them would flatter the pretraining.
-    """
-    clauses = []
-    if headline.gains:
-        view = PHOTOGRAPH if PHOTOGRAPH in headline.gains else next(iter(headline.gains))
-        change = " to ".join(f"{100 * accuracy:.1f}" for accuracy in headline.gains[view])
-        clauses.append(f"took the accuracy of {view} alone from {change} %")
-    if gain:
-        verdict = "" if gain.clear or not gain.difference else ", which may be chance"
-        clauses.append(f"changed the whole model by {100 * gain.difference:+.1f} points{verdict}")
-    training = "Pretraining" if headline.table.has_encoders else "Distillation"
-    return f"{training}, which needs no labels, {', and '.join(clauses)}." if clauses else ""
 
 
 def _remarks(summary: Summary, audit: Audit) -> list[str]:

@@ -13,7 +13,7 @@ from cocon.classifiers.clips.multi_label import average_precisions
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import jackknife_interval
 from cocon.text.terminal import printable
-from cocon.text.words import counted, listed
+from cocon.text.words import counted, listed, per_cent
 
 
 @dataclass(frozen=True)
@@ -25,7 +25,7 @@ class Figure:
     high: float
 
     def __str__(self) -> str:
-        return f"{_per_cent(self.value)} % (95 % interval {_per_cent(self.low)} to {_per_cent(self.high)})"
+        return f"{per_cent(self.value)} % (95 % interval {per_cent(self.low)} to {per_cent(self.high)})"
 
 
 @dataclass(frozen=True)
@@ -118,7 +118,7 @@ class MultiLabelMetrics:
     @property
     def headline(self) -> str:
         """The main figures in a phrase."""
-        figures = f"mAP {_per_cent(self.map.value)} % and macro F1 {_per_cent(self.macro_f1.value)} %"
+        figures = f"mAP {per_cent(self.map.value)} % and macro F1 {per_cent(self.macro_f1.value)} %"
         return f"{figures} on {counted(self.n, 'clip')}"
 
     @property
@@ -133,7 +133,7 @@ class MultiLabelMetrics:
         if self.groups < self.n:
             basis += f" of {counted(self.groups, 'group')}"
         return [
-            f"mAP on {basis}: {self.map}; by chance {_per_cent(self.chance)} %",
+            f"mAP on {basis}: {self.map}; by chance {per_cent(self.chance)} %",
             f"F1, mean of the labels (macro): {self.macro_f1}",
             f"F1 of all decisions (micro): {self.micro_f1}",
         ]
@@ -148,7 +148,7 @@ class MultiLabelMetrics:
             rows[0].append("threshold")
         for name, label in sorted(self.classes.items(), key=lambda item: (not item[1].n, item[1].f1 or 0)):
             shares = (label.average_precision, label.precision, label.recall, label.f1)
-            rows.append([printable(name), f"{label.n:,}", *map(_per_cent, shares)])
+            rows.append([printable(name), f"{label.n:,}", *map(per_cent, shares)])
             if thresholds:
                 rows[-1].append(f"{thresholds[name]:.3f}")
         return rows
@@ -173,7 +173,3 @@ def _f1(true_NC: np.ndarray, given_NC: np.ndarray) -> np.ndarray:
 
 def _ratio(counts_C: np.ndarray, totals_C: np.ndarray) -> np.ndarray:
     return np.asarray(counts_C / np.where(totals_C, totals_C, np.nan))
-
-
-def _per_cent(share: float | None) -> str:
-    return "" if share is None else f"{100 * share:.1f}"

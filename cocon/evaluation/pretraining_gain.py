@@ -2,14 +2,16 @@
 
 from collections.abc import Mapping, Sequence
 
-from cocon.evaluation.accuracy_table import Accuracy, AccuracyTable, grouped
+from cocon.evaluation.accuracy_table import AccuracyTable, grouped
 from cocon.evaluation.gate import ScoreFile
+from cocon.evaluation.headline import Headline
 from cocon.evaluation.intervals import Hits
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paired import PairedDifference, compare, hits_of
 from cocon.evaluation.scores import hits_in
 from cocon.registry.pretrainings import RANDOM
-from cocon.registry.views import ENSEMBLE
+from cocon.registry.views import ENSEMBLE, PHOTOGRAPH
+from cocon.text.words import per_cent
 
 Gains = dict[str, dict[str, PairedDifference]]
 """The gain of the ensemble of all views, by protocol and pretraining."""
@@ -45,23 +47,23 @@ def pretraining_gains(
     return gains
 
 
-def gain_sentence(pretrained: Accuracy, gain: PairedDifference, table: AccuracyTable) -> str:
-    """Describe the gain of a model whose accuracy in a table is ``pretrained``."""
-    untrained = pretrained.value - gain.difference
-    cause = "Pretraining changes"
-    if not table.has_encoders:
-        baseline = "Without distillation, the model gives"
-        cause = "Its distilled views change"
-    elif table.only_view:
-        baseline = f"With an untrained encoder, {table.only_view} gives"
-    else:
-        baseline = "With untrained encoders, all views give"
-    interval = f"paired 95 % interval {100 * gain.low:+.1f} to {100 * gain.high:+.1f}"
-    verdict = "" if gain.clear or not gain.difference else ", which may be chance"
-    return (
-        f"{baseline} {100 * untrained:.1f} % in top-1. "
-        f"{cause} that by {100 * gain.difference:+.1f} points ({interval}){verdict}."
-    )
+def gain_sentence(headline: Headline, gain: PairedDifference | None, *, brief: bool = False) -> str:
+    """Return what pretraining gave to each encoder, and its ``gain`` for the model; "" if neither is known.
+
+    A ``brief`` one has no interval, and only the encoder of rgb or the first: the best would flatter it.
+    """
+    views = sorted(headline.gains, key=lambda view: view != PHOTOGRAPH)
+    changes = [
+        f"of {view} alone from {' to '.join(map(per_cent, headline.gains[view]))} %"
+        for view in (views[:1] if brief else views)
+    ]
+    clauses = [f"took the accuracy {', '.join(changes)}"] if changes else []
+    if gain:
+        interval = "" if brief else f" (paired 95 % interval {100 * gain.low:+.1f} to {100 * gain.high:+.1f})"
+        verdict = "" if gain.clear or not gain.difference else ", which may be chance"
+        clauses.append(f"changed the whole model by {100 * gain.difference:+.1f} points{interval}{verdict}")
+    training = "Pretraining" if headline.table.has_encoders else "Distillation"
+    return f"{training}, which needs no labels, {', and '.join(clauses)}." if clauses else ""
 
 
 def hits_of_rows(rows: Sequence[Result], scores: Mapping[Task, ScoreFile]) -> Hits:

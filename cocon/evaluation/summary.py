@@ -160,10 +160,10 @@ class Summary:
         """Return whether the result of a pretraining is the one that ``by_class`` is about."""
         return not (pretraining and self.results) or pretraining == self.headline().pretraining
 
-    def gain_of(self, headline: Headline) -> str:
-        """Return the sentences on what pretraining adds to a headline, or "" if that was not measured."""
+    def gain_of(self, headline: Headline, *, brief: bool = False) -> str:
+        """Return the sentence on what pretraining adds to a headline, or "" if that was not measured."""
         gain = self.gains.get(headline.table.protocol, {}).get(headline.pretraining)
-        return gain_sentence(headline.accuracy, gain, headline.table) if gain else ""
+        return gain_sentence(headline, gain, brief=brief)
 
     @property
     def warnings(self) -> list[str]:

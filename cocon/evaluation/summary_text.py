@@ -70,12 +70,6 @@ def _comparisons(headline: Headline) -> Iterator[str]:
     for name, figures in comparisons.items():
         if figures:
             yield f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items())
-    gains = [
-        f"{view} {100 * untrained:.1f} → {100 * pretrained:.1f}"
-        for view, (untrained, pretrained) in headline.gains.items()
-    ]
-    if gains:
-        yield f"Untrained → pretrained: {', '.join(gains)}"
 
 
 def format_cells(cells: Sequence[PaperCell]) -> str:

@@ -20,6 +20,7 @@ from cocon.evaluation.accuracy_table import (
 from cocon.evaluation.metrics import Result
 from cocon.text.result_table import ABSENT, Entry, Row, Table
 from cocon.text.terminal import aligned
+from cocon.text.words import per_cent
 
 
 def as_text(table: Table, width: int | None = None) -> str:
@@ -81,7 +82,7 @@ def _format_table(dataset: str, table: AccuracyTable, width: int) -> str:
         about = f"mean of splits {listed_splits(table.splits)}; {tested}; ± standard deviation"
     title = f"{dataset}: {heading(table.protocol)}, % ({about})"
     columns = list(map(column_title, table.pretrainings))
-    chance = Row([table.baseline], [Entry(f"{100 * table.chance:.1f}")] * len(columns))
+    chance = Row([table.baseline], [Entry(per_cent(table.chance))] * len(columns))
     class_means = [Row(["mean per class:"], ()), *_rows(table, _class_mean)] if table.unequal else []
     beside = Table(title, ["view"], columns, [*_rows(table, _with_spread), chance, *class_means])
     text = as_text(beside, width)
@@ -113,11 +114,11 @@ def _rows(table: AccuracyTable, entry_of: Callable[[Accuracy], Entry]) -> Iterat
 
 
 def _with_spread(cell: Accuracy) -> Entry:
-    value = f"{100 * cell.value:.1f}"
+    value = per_cent(cell.value)
     if cell.sd is None:
         return Entry(value, interval=(f"{100 * cell.low:.0f}", f"{100 * cell.high:.0f}"))
-    return Entry(value, f"{100 * cell.sd:.1f}")
+    return Entry(value, per_cent(cell.sd))
 
 
 def _class_mean(cell: Accuracy) -> Entry:
-    return Entry(f"{100 * (cell.value if cell.mean_class is None else cell.mean_class):.1f}")
+    return Entry(per_cent(cell.value if cell.mean_class is None else cell.mean_class))

@@ -18,7 +18,7 @@ from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.own.folder.levels import group_in_name
 from cocon.text.terminal import aligned, printable
-from cocon.text.words import counted
+from cocon.text.words import counted, per_cent
 
 log = logging.getLogger(__name__)
 
@@ -199,20 +199,17 @@ def describe_refusals(true: Sequence[Any], results: Sequence[Result], classes: C
 
 
 def _table_and_accuracy(metrics: dict[str, Any], remark: str = "") -> str:
-    def percent(share: float | None) -> str:
-        return "" if share is None else f"{100 * share:.1f}"
-
     rows = []
     for label, class_metrics in metrics["classes"].items():
-        percentages = [percent(class_metrics[name]) for name in ("precision", "recall", "f1")]
+        percentages = [per_cent(class_metrics[name]) for name in ("precision", "recall", "f1")]
         rows.append([printable(str(label)), str(class_metrics["n"]), *percentages])
-    low, high = map(percent, metrics["interval"])
+    low, high = map(per_cent, metrics["interval"])
     has_groups = metrics["groups"] < metrics["n"]
     groups = f" from {counted(metrics['groups'], 'group')}" if has_groups else ""
     caution = too_few_groups(metrics["groups"], "videos") if has_groups else ""
     return (
         f"{aligned([['class', 'videos', 'precision', 'recall', 'F1'], *rows])}\n"
-        f"accuracy {percent(metrics['accuracy'])} % of {metrics['n']} videos{groups} "
-        f"(95 % interval: {low} to {high}); balanced {percent(metrics['balanced_accuracy'])} %{remark}\n"
+        f"accuracy {per_cent(metrics['accuracy'])} % of {metrics['n']} videos{groups} "
+        f"(95 % interval: {low} to {high}); balanced {per_cent(metrics['balanced_accuracy'])} %{remark}\n"
         f"{caution}"
     ).rstrip()

@@ -21,7 +21,7 @@ from cocon.report.sections import (
 )
 from cocon.report.style import asset, style_sheet
 from cocon.text.terminal import duration
-from cocon.text.words import counted, listed
+from cocon.text.words import counted, listed, per_cent
 
 
 def file_size(size: float) -> str:
@@ -31,11 +31,6 @@ def file_size(size: float) -> str:
             return f"{size:.0f} B" if unit == "B" else f"{size:.3g} {unit}"
         size /= 1000
     return f"{size:.3g} TB"
-
-
-def per_cent(fraction: float) -> str:
-    """Format a fraction as per cent with one decimal, without the sign: ``68.8``."""
-    return f"{100 * fraction:.1f}"
 
 
 def points(difference: float) -> str:

@@ -8,9 +8,10 @@ from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from statistics import mean, stdev
+from statistics import mean
 
 from cocon.errors import ConfigError, DatasetError
+from cocon.evaluation.ablation_trainings import NEIGHBOURS, TrainingCurve, mean_curve
 from cocon.evaluation.accuracy_table import grouped, ordered, rank
 from cocon.evaluation.paper_table.figures import title_of_pretraining, title_of_view
 from cocon.evaluation.training_notes import read_lines
@@ -18,7 +19,7 @@ from cocon.files.checked import number, reading
 from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
 from cocon.report.paper_figure import Charts, Line, Panel
 
-_MEASURE = "neighbours/"
+_MEASURE = f"{NEIGHBOURS}/"
 _CHANCE = "chance"
 
 
@@ -39,27 +40,6 @@ class TrainingLog:
     steps: int = 0
     views: dict[str, dict[int, tuple[int, float]]] = field(default_factory=lambda: defaultdict(dict))
     chance: list[float] = field(default_factory=list)
-
-
-@dataclass(frozen=True)
-class Curve:
-    """The share in one view by one pretraining, over several runs.
-
-    Attributes:
-        pretraining: what was trained.
-        view: the view.
-        steps: of training before each measurement, those of stage 1 included; a mean over the runs.
-        means: mean share of the runs.
-        sds: standard deviation of the runs, of a sample; empty of a single run.
-        runs: how many.
-    """
-
-    pretraining: str
-    view: str
-    steps: list[float]
-    means: list[float]
-    sds: list[float]
-    runs: int
 
 
 def read_log(path: Path) -> TrainingLog:
@@ -93,7 +73,7 @@ def read_log(path: Path) -> TrainingLog:
     return log
 
 
-def curves_of(logs: Sequence[TrainingLog]) -> list[Curve]:
+def curves_of(logs: Sequence[TrainingLog]) -> list[TrainingCurve]:
     """Return the mean curve of each pretraining and view, in the order of the table of pretrainings.
 
     A run's curve begins after the steps of the stage 1 that it starts from. Runs are averaged epoch by epoch;
@@ -110,7 +90,11 @@ def curves_of(logs: Sequence[TrainingLog]) -> list[Curve]:
             shifted = {epoch: (before + step, share) for epoch, (step, share) in measured.items()}
             runs[log.pretraining, view].append(shifted)
     order = sorted(runs, key=lambda key: (rank("pretraining", key[0]), rank("view", key[1])))
-    return [_mean(*key, runs[key]) for key in order]
+    curves = [mean_curve(name, NEIGHBOURS, view, runs[name, view]) for name, view in order]
+    if empty := [curve.training for curve in curves if not curve.steps]:
+        hint = "give logs of equal length and probe_every"
+        raise ConfigError(f"the runs of {empty[0]} have no measured epoch in common", hint)
+    return curves
 
 
 def _steps_before(log: TrainingLog, view: str, stage1: Mapping[Path, int]) -> int:
@@ -125,20 +109,7 @@ def _steps_before(log: TrainingLog, view: str, stage1: Mapping[Path, int]) -> in
     return stage1[path]
 
 
-def _mean(pretraining: str, view: str, runs: Sequence[Mapping[int, tuple[int, float]]]) -> Curve:
-    epochs = sorted(set.intersection(*map(set, runs)))
-    if not epochs:
-        raise ConfigError(
-            f"the runs of {pretraining} have no measured epoch in common",
-            "give logs of equal length and probe_every",
-        )
-    steps = [mean(run[epoch][0] for run in runs) for epoch in epochs]
-    shares = [[run[epoch][1] for run in runs] for epoch in epochs]
-    sds = [stdev(values) for values in shares] if len(runs) > 1 else []
-    return Curve(pretraining, view, steps, [mean(values) for values in shares], sds, len(runs))
-
-
-def charts_of(curves: Sequence[Curve], logs: Sequence[TrainingLog]) -> Charts:
+def charts_of(curves: Sequence[TrainingCurve], logs: Sequence[TrainingLog]) -> Charts:
     """Return a panel for each view with a line for each pretraining.
 
     Args:
@@ -172,7 +143,7 @@ def _unmeasured(logs: Sequence[TrainingLog]) -> list[str]:
     return [f"not measured (see probe_every): {', '.join(names)}"] if names else []
 
 
-def _about(curves: Sequence[Curve], chance: float | None) -> str:
+def _about(curves: Sequence[TrainingCurve], chance: float | None) -> str:
     """Return the caption that explains the lines."""
     runs = sorted({curve.runs for curve in curves})
     if not runs:
@@ -185,5 +156,5 @@ def _about(curves: Sequence[Curve], chance: float | None) -> str:
     return lines if chance is None else f"{lines}; dotted: chance, {100 * chance:.3g} %"
 
 
-def _line(curve: Curve) -> Line:
-    return Line(title_of_pretraining(curve.pretraining, {}), curve.steps, curve.means, curve.sds)
+def _line(curve: TrainingCurve) -> Line:
+    return Line(title_of_pretraining(curve.training, {}), curve.steps, curve.means, curve.sds)

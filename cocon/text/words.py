@@ -61,6 +61,11 @@ def counted(number: int, noun: str) -> str:
     return f"{number:,} {noun}{ending}"
 
 
+def per_cent(share: float | None, absent: str = "") -> str:
+    """Format a share from 0 to 1 as per cent without the sign, ``68.8``, and None as ``absent``."""
+    return absent if share is None else f"{100 * share:.1f}"
+
+
 def joined_clauses(*clauses: str) -> str:
     """Join the clauses that are not empty with semicolons."""
     return "; ".join(filter(None, clauses))

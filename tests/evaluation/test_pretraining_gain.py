@@ -44,7 +44,7 @@ def test_all_views_are_compared_with_all_views_of_untrained_encoders(
 
     words = " ".join(capsys.readouterr().out.split())
     assert "All views together ensemble 66.7" in words
-    assert "give 66.7 % in top-1. Pretraining changes that by +33.3 points (paired 95 % interval +" in words
+    assert "changed the whole model by +33.3 points (paired 95 % interval +" in words
     gain = read_summary(Path("summary.json")).gains["linear"]["cocon"]
     assert (gain.n, gain.groups) == (30, 10)
     assert (gain.low, gain.high, gain.clear) == pytest.approx((0.13, 0.49, True), abs=0.01)

@@ -88,7 +88,7 @@ def test_table_is_aligned_and_in_per_cent(capsys: pytest.CaptureFixture[str]) ->
     assert result.splitlines() == [
         "Linear probe, top-1, all views, pretraining cocon: 87.5 % (95 % interval 77.5 to 97.5)",
         "Baselines: chance 10.0",
-        "Untrained → pretrained: rgb 25.0 → 50.0",
+        "Pretraining, which needs no labels, took the accuracy of rgb alone from 25.0 to 50.0 %.",
     ]
 
 
@@ -351,7 +351,8 @@ def test_our_figures_and_published_ones_stand_apart_in_100_columns(
         "By origin: CoCon's encoders alone 50.0, keypoint statistics alone 60.0, without pretrained models "
         "65.0, pretrained models alone 75.0 Baselines: untrained encoders alone 25.0, "
         "most frequent class 10.0 "
-        "Untrained → pretrained: rgb 25.0 → 30.0, flow 25.0 → 30.0, mask 25.0 → 30.0, pose 25.0 → 30.0"
+        "Pretraining, which needs no labels, took the accuracy of rgb alone from 25.0 to 30.0 %, of flow "
+        "alone from 25.0 to 30.0 %, of mask alone from 25.0 to 30.0 %, of pose alone from 25.0 to 30.0 %."
     )
 
 

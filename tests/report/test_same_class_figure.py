@@ -8,9 +8,10 @@ import pytest
 
 from cocon.cli import main
 from cocon.errors import ConfigError, DatasetError
+from cocon.evaluation.ablation_trainings import TrainingCurve
 from cocon.files import write_text
 from cocon.report.paper_figure import Charts
-from cocon.report.same_class_figure import Curve, charts_of, curves_of, read_log
+from cocon.report.same_class_figure import charts_of, curves_of, read_log
 
 Write = Callable[..., Path]
 
@@ -34,7 +35,7 @@ def write(tmp_path: Path) -> Write:
     return write
 
 
-def curves(*paths: Path) -> list[Curve]:
+def curves(*paths: Path) -> list[TrainingCurve]:
     return curves_of([read_log(path) for path in paths])
 
 
@@ -43,10 +44,10 @@ def test_means_and_deviations_over_runs(write: Write) -> None:
     two = write("seed1", "nce/log.jsonl", {"rgb": [0.4, None, 0.6], "mask": [0.5, 0.5, 0.5]}, steps=12)
     sd = pytest.approx([0.02**0.5, 0.02**0.5])
     assert curves(one, two) == [
-        Curve("nce", "rgb", [0, 22], pytest.approx([0.3, 0.5]), sd, 2),
-        Curve("nce", "mask", [0, 11, 22], [0.5, 0.5, 0.5], [0, 0, 0], 2),
+        TrainingCurve("nce", "neighbours", "rgb", [0, 22], pytest.approx([0.3, 0.5]), sd, 2),
+        TrainingCurve("nce", "neighbours", "mask", [0, 11, 22], [0.5, 0.5, 0.5], [0, 0, 0], 2),
     ]
-    assert curves(two)[0] == Curve("nce", "rgb", [0, 24], [0.4, 0.6], [], 1)
+    assert curves(two)[0] == TrainingCurve("nce", "neighbours", "rgb", [0, 24], [0.4, 0.6], [], 1)
 
 
 def test_epochs_that_only_some_runs_have_measured_are_left_out(write: Write) -> None:
@@ -62,7 +63,7 @@ def test_what_goes_on_from_stage_1_begins_after_its_steps(write: Write) -> None:
     mask = write("", "stage1/mask.log.jsonl", {"mask": [None, None]}, steps=9)
     cocon = write("", "cocon/log.jsonl", {"rgb": [0.3, 0.6], "mask": [0.3, 0.6]})
     cmc = write("", "cmc/log.jsonl", {"rgb": [0.1, 0.2, 0.3]})
-    assert [(curve.pretraining, curve.view, curve.steps) for curve in curves(cmc, cocon, rgb, mask)] == [
+    assert [(curve.training, curve.view, curve.steps) for curve in curves(cmc, cocon, rgb, mask)] == [
         ("stage1", "rgb", [0, 7]),
         ("cocon", "rgb", [7, 17]),
         ("cocon", "mask", [9, 19]),

@@ -27,6 +27,7 @@ from cocon.evaluation.paper_table.figures import (
 from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED
 from cocon.text.brace_paths import expanded
 from cocon.text.result_table import ABSENT, Entry, Row, Table
+from cocon.text.words import per_cent
 
 
 @dataclass(frozen=True)
@@ -194,8 +195,8 @@ def _entry(figures: Sequence[Figure], method: Method, column: Column) -> Entry:
         return ABSENT
     cell = cells[method]
     deviation = cell.sd_splits if shows_splits(figures) else cell.sd
-    is_best = len(cells) > 1 and _percent(cell.mean) == _percent(max(rival.mean for rival in cells.values()))
-    return Entry(_percent(cell.mean), "" if deviation is None else _percent(deviation), is_best=is_best)
+    is_best = len(cells) > 1 and per_cent(cell.mean) == per_cent(max(rival.mean for rival in cells.values()))
+    return Entry(per_cent(cell.mean), "" if deviation is None else per_cent(deviation), is_best=is_best)
 
 
 class _Differences:
@@ -272,7 +273,7 @@ def _baselines(figures: Sequence[Figure], columns: Iterable[Column]) -> Iterator
     of_sizes = [_of_frame_size(figure) for figure in firsts]
     for title, shares in (("Frame size alone", of_sizes), ("Chance", [f.cell.chance for f in firsts])):
         if any(share is not None for share in shares):
-            yield Row([title], [Entry() if share is None else Entry(_percent(share)) for share in shares])
+            yield Row([title], [Entry() if share is None else Entry(per_cent(share)) for share in shares])
 
 
 def _published(figures: Iterable[Figure], columns: Collection[Column]) -> tuple[list[Row], str]:
@@ -295,7 +296,7 @@ def _published(figures: Iterable[Figure], columns: Collection[Column]) -> tuple[
         )
     rows = []
     for title, row in by_title.items():
-        entries = [Entry(_percent(row[column].accuracy)) if column in row else ABSENT for column in columns]
+        entries = [Entry(per_cent(row[column].accuracy)) if column in row else ABSENT for column in columns]
         rows.append(Row([title], entries))
     shown = [published for row in by_title.values() for published in row.values()]
     are_means = all(entry.protocol == "finetune" and "split 1" not in entry.note for entry in shown)
@@ -307,7 +308,3 @@ def _of_frame_size(figure: Figure) -> float | None:
     sizes = figure.ablation.frame_sizes
     is_shown = figure.column.nearest == 1 and any(size.sizes > 1 for size in sizes)
     return mean(size.top1 for size in sizes) if is_shown else None
-
-
-def _percent(share: float) -> str:
-    return f"{100 * share:.1f}"

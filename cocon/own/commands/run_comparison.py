@@ -20,7 +20,7 @@ from cocon.evaluation.summary import read_summary
 from cocon.files import fingerprint, sha256_of, write_json
 from cocon.files.checked import as_type, read_object
 from cocon.registry.forms import CLIPS, code_or, form_named
-from cocon.text.words import counted
+from cocon.text.words import counted, per_cent
 from cocon.workflow.project import Paths
 from cocon.workflow.records.copies import Contents
 from cocon.workflow.records.store import read
@@ -78,13 +78,13 @@ def compare_accuracy(config: Config, name: str, headline: str) -> str:
         return ""
     if before.classes not in (None, now.classes):
         return f"The previous run had {before.classes:,} classes, so its accuracy is not comparable."
-    line = f"The previous run had {_percent(before.accuracy)} on {counted(before.tested, 'clip')}"
+    line = f"The previous run had {per_cent(before.accuracy)} % on {counted(before.tested, 'clip')}"
     if now.class_mean is not None and before.class_mean is not None:
-        line += f", and a mean per class of {_percent(before.class_mean)}"
+        line += f", and a mean per class of {per_cent(before.class_mean)} %"
     shared = now.hits.keys() & before.hits.keys()
     if shared and now.hits.keys() != before.hits.keys():
-        today, then = (_percent(mean(outcome.hits[clip] for clip in shared)) for outcome in (now, before))
-        line += f"; on the {len(shared):,} that both runs have tested, {then} then and {today} now"
+        today, then = (per_cent(mean(outcome.hits[clip] for clip in shared)) for outcome in (now, before))
+        line += f"; on the {len(shared):,} that both runs have tested, {then} % then and {today} % now"
     return f"{line}."
 
 
@@ -131,7 +131,3 @@ def _outcome(config: Config, name: str) -> _Outcome | None:
     role = config.datasets[name].evaluate_on
     classes = len({video.label for video in videos if video.label})
     return _Outcome(results, accuracy.value, accuracy.n, hits, role, class_mean, classes)
-
-
-def _percent(fraction: float) -> str:
-    return f"{100 * fraction:.1f} %"

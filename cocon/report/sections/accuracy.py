@@ -46,7 +46,6 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "headline": headline,
         "figure_title": _figure_title(inputs, headline),
         "tested": what_is_tested(headline.table.protocol).replace("video", inputs.noun),
-        "single_views": _single_views(headline),
         "gain": inputs.summary.gain_of(headline),
         "warnings": inputs.summary.warnings_on(headline),
         "facts": inputs.summary.facts_on(headline),
@@ -77,17 +76,6 @@ def _figure_title(inputs: Inputs, headline: Headline) -> str:
     summary = inputs.summary
     is_of_model = summary.own and summary.by_class and summary.is_main(inputs.pretraining)
     return "Accuracy" if is_of_model else headline.title
-
-
-def _single_views(headline: Headline) -> str:
-    """Return what pretraining does to each view alone, which a strong ensemble hides; "" if not measured."""
-    changes = ", ".join(
-        f"{view} from {100 * untrained:.1f} to {100 * pretrained:.1f} %"
-        for view, (untrained, pretrained) in headline.gains.items()
-    )
-    if not changes or headline.table.only_view:
-        return ""
-    return f"Against an untrained encoder, pretraining takes {changes} in top-1."
 
 
 def _standardised(inputs: Inputs, protocol: str) -> bool:

@@ -1,9 +1,9 @@
 """The evaluation of timelines in words and tables, for the terminal, the report and the model's card."""
 
-import textwrap
 from collections.abc import Mapping
 from itertools import starmap
 
+from cocon.evaluation.accuracy_table import COLUMNS, wrapped
 from cocon.registry.views import view_named
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted, listed, natural_key
@@ -118,9 +118,8 @@ def agreement_table(agreement: Agreement, model: Figures | None = None) -> list[
 
 def format_agreement(agreement: Agreement, model: Figures | None = None) -> str:
     """Return the agreement of the observers as text for the terminal."""
-    return (
-        f"{textwrap.fill(agreement_in_words(agreement), 100)}\n{aligned(agreement_table(agreement, model))}"
-    )
+    title = wrapped([agreement_in_words(agreement)], COLUMNS)
+    return f"{title}\n{aligned(agreement_table(agreement, model))}"
 
 
 def sources_in_words(evaluation: Evaluation) -> list[str]:
@@ -244,18 +243,13 @@ def format_evaluation(evaluation: Evaluation | Unmeasured) -> str:
     if evaluation.fast:
         views += f"; with --fast: {', '.join(evaluation.fast.views)}"
     if isinstance(evaluation, Unmeasured):
-        return f"{textwrap.fill(evaluation.no_accuracy, 100)}\n{views}"
-    for sentence in sources_in_words(evaluation):
-        views += "\n" + textwrap.fill(f"  {sentence}", 100, subsequent_indent="    ")
+        return wrapped([evaluation.no_accuracy, views], COLUMNS)
     tables = "\n\n".join(map(aligned, [*class_tables(evaluation.delivered.figures), overview(evaluation)]))
-    notes = textwrap.fill(caveat(evaluation), 100)
-    failures = [
-        textwrap.fill(
-            printable(f"  {failure.label}: {' '.join(failure.causes)}"), 100, subsequent_indent="    "
-        )
-        for failure in evaluation.failures
-    ]
-    text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{views}\n{notes}".rstrip()
+    notes = wrapped([views, *sources_in_words(evaluation), caveat(evaluation)], COLUMNS)
+    text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{notes}"
     if evaluation.agreement:
         text += f"\n\n{format_agreement(evaluation.agreement, evaluation.delivered.figures)}"
-    return "\n".join([text, "", "Why some classes are not found well:", *failures]) if failures else text
+    failures = [printable(f"{failure.label}: {' '.join(failure.causes)}") for failure in evaluation.failures]
+    if failures:
+        text += f"\n\nWhy some classes are not found well:\n{wrapped(failures, COLUMNS)}"
+    return text

@@ -4,8 +4,9 @@ from pathlib import Path
 
 import numpy as np
 
-from cocon.evaluation.ending import Ending, figure_in_words, gain_in_words
+from cocon.evaluation.ending import Ending, figure_in_words
 from cocon.evaluation.intervals import jackknife_interval, too_few_groups
+from cocon.evaluation.pretraining_gain import gain_sentence
 from cocon.evaluation.summary import read_summary
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVALUATION
@@ -34,7 +35,7 @@ def read_ending(results: Path) -> Ending:
     worst = min(classes, key=lambda row: (not row.events, (row.points or row).f1 or 0))
     figures = [
         _main_figure(evaluation, groups),
-        gain_in_words(summary.headline()) if summary.results else "",
+        gain_sentence(summary.headline(), None, brief=True) if summary.results else "",
         f"The weakest class is '{worst.label}', with an F1 of {(worst.points or worst).f1 or 0:.2f} "
         f"on its {counted(worst.events, 'event')}.",
     ]
