@@ -1,6 +1,8 @@
 """The last lines of a run, in words for someone who knows neither the method nor its terms."""
 
 import logging
+import re
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -60,7 +62,7 @@ def read_ending(results: Path) -> Ending:
     if not summary.setting or summary.setting.kind not in ("folder", "demo"):
         return Ending(tables)
     if result := summary.multi_label:
-        remarks = [summary.seen_note, *summary.warnings]
+        remarks = [*first_remarks(summary), *result.warnings()]
         return Ending(tables, _of_several_labels(result), remarks, headline=result.metrics.headline)
     if not summary.results:
         return Ending(tables, [summary.no_accuracy], summary.warnings)
@@ -114,12 +116,24 @@ def figure_in_words(title: str, value: float, tested: str, ends: Sequence[float]
     return f"{title}: {100 * value:.1f} % on {tested} ({interval}{guess})."
 
 
+def first_remarks(summary: Summary) -> list[str]:
+    """Return why the figures may be too high, and then the findings on each pretraining as one remark."""
+    remarks = [summary.seen_note]
+    findings = defaultdict(list)
+    for note in summary.notes:
+        if finding := re.fullmatch(r"(\S+): (.*)", note):
+            findings[finding[1]].append(finding[2])
+        else:
+            remarks.append(note)
+    return remarks + [f"The pretraining {name} went badly: {'; '.join(findings[name])}." for name in findings]
+
+
 def _remarks(summary: Summary, audit: Audit) -> list[str]:
     headline = summary.headline()
     alike = [video for split in audit.duplicates.values() for video in (*split.copies, *split.same_scene)]
     named = f"The report shows {listed(dict.fromkeys(alike), _NAMED)}."
     duplicates = list(headline.duplicates())
-    remarks = [summary.seen_note, *summary.notes, *(f"{sentence} {named}" for sentence in duplicates)]
+    remarks = [*first_remarks(summary), *(f"{sentence} {named}" for sentence in duplicates)]
     if doubted := [issue.video for issue in audit.label_issues]:
         labels = counted(len(doubted), "label")
         remarks.append(f"{labels} may be wrong: watch {listed(doubted, _NAMED)} in the report.")

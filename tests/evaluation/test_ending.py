@@ -8,9 +8,10 @@ import pytest
 
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.audit import Audit, Duplicates, LabelIssue, write_audit
-from cocon.evaluation.ending import Ending, read_ending
+from cocon.evaluation.ending import Ending, first_remarks, read_ending
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, write_result
+from cocon.evaluation.summary import Summary
 from tests.evaluation.conftest import run
 
 CLASSES = ("bow", "run")
@@ -46,17 +47,26 @@ def test_it_has_the_accuracy_the_gain_and_the_weakest_class(kind: str, tmp_path:
     assert others == [
         "Pretraining, which needs no labels, took the accuracy of rgb alone from 50.0 to 85.0 %, and changed "
         "the whole model by +5.0 points, which may be chance",
-        "The weakest of the 2 classes is 'run', found in 8 of its 10 clips.",
+        "The weakest of the 2 classes is 'run', found in 8 of its 10 clips",
+        "To look at: - The test set is too small to show that 90.0 % is better than chance (50.0 %).",
     ]
 
 
 def test_remarks_name_their_videos(tmp_path: Path) -> None:
     duplicates = {"1": Duplicates(same_scene={"v0": "a", "v2": "b", "v4": "c"})}
     audit = Audit(duplicates, [LabelIssue("v3", "run", 0.01, "bow", 0.99)])
-    scenes, label = filter(None, ending_of(tmp_path, audit=audit).remarks)
+    scenes, label, _ = filter(None, ending_of(tmp_path, audit=audit).remarks)
     assert scenes.startswith("3 of 20 test videos probably show the same scene")
     assert scenes.endswith("The report shows 'v0', 'v2', 'v4'.")
     assert label == "1 label may be wrong: watch 'v3' in the report."
+
+
+def test_the_findings_on_a_pretraining_are_one_remark_after_the_leaks() -> None:
+    notes = ["cmc: L_cmc ends at chance", "cmc: try more steps", "The files have a shortcut: their length."]
+    assert list(filter(None, first_remarks(Summary([], notes=notes)))) == [
+        "The files have a shortcut: their length.",
+        "The pretraining cmc went badly: L_cmc ends at chance; try more steps.",
+    ]
 
 
 @pytest.mark.parametrize(("words", "shown"), [(1, 3), (60, 2), (120, 1)])

@@ -1,7 +1,9 @@
 """``cocon adapt`` and ``VideoClassifier.adapt``, for an overexposed camera."""
 
 import pickle
+import re
 import shutil
+from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -64,8 +66,11 @@ def test_a_folder_is_told_once_to_adapt_and_that_helps(capfd: Capture) -> None:
     first_model = contents("model")
     assert cocon("predict", "ward", "--model", "model", "--output", "before.csv") == 0
     assert all(UNFAMILIAR in row["reason"] for row in read_csv(Path("before.csv")))
-    (line,) = [line for line in capfd.readouterr().err.splitlines() if "unlike the training clips" in line]
-    assert "9 of 9 videos" in line
+    told = capfd.readouterr().err.splitlines()
+    (line,) = [line for line in told if "unlike the training clips" in line]
+    assert re.search(r"9 of 9 videos \(ward/\S+, .* and 4 more\) are unlike", line)
+    counts = Counter(row["label"] for row in read_csv(Path("before.csv")))
+    assert all([label, str(count)] in [line.split()[:2] for line in told] for label, count in counts.items())
     assert "`cocon adapt" in line
     assert labels_by("model") != CLASSES
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import numpy as np
 
-from cocon.evaluation.ending import Ending, figure_in_words
+from cocon.evaluation.ending import Ending, figure_in_words, first_remarks
 from cocon.evaluation.intervals import jackknife_interval, too_few_groups
 from cocon.evaluation.pretraining_gain import gain_sentence
 from cocon.evaluation.summary import read_summary
@@ -22,7 +22,7 @@ from cocon.timelines.recordings.events import read_events
 def read_ending(results: Path) -> Ending:
     """Return the ending of the motifs in a data set's folder of results, or else that of its timelines."""
     if motifs := current_motifs(results):
-        figures = [f"The model has found {motifs.headline()}.", NO_ACCURACY]
+        figures = [f"The model has {motifs.headline()}; --motifs K asks for another number.", NO_ACCURACY]
         return Ending(format_motifs(motifs), figures, [*motifs.changes, *motifs.warnings])
     evaluation = read_evaluation(results / "events" / EVALUATION)
     tables = words.format_evaluation(evaluation)
@@ -39,7 +39,8 @@ def read_ending(results: Path) -> Ending:
         f"The weakest class is '{worst.label}', with an F1 of {(worst.points or worst).f1 or 0:.2f} "
         f"on its {counted(worst.events, 'event')}.",
     ]
-    remarks = [words.caveat(evaluation), *summary.notes, too_few_groups(len(set(groups)), "held-out times")]
+    remarks = [words.caveat(evaluation), *first_remarks(summary)]
+    remarks.append(too_few_groups(len(set(groups)), "held-out events"))
     remarks += [f"'{failure.label}': {' '.join(failure.causes)}" for failure in evaluation.failures]
     headings, cells = words.figures_table({"": evaluation.delivered.figures})
     headline = f"{headings[1]} {cells[1]} on {words.held_out_in_words(evaluation)}"
