@@ -20,7 +20,9 @@ from cocon.features.clips.table import Features, in_all
 #: The classifier is fitted on at most this many videos.
 _MOST_VIDEOS = 5000
 #: Labels are doubted only if wrong ones raise the log-likelihood of all labels by this much.
-_EVIDENCE = 2.0
+_EVIDENCE = 1.0
+#: Or if a label's margin lies this many robust standard deviations below the median one.
+_OUTLIER = 5
 #: The candidates for the share of wrong labels, and for the power that sharpens the probabilities.
 _SHARES = np.r_[0, np.geomspace(0.002, 0.3, 20)]
 _POWERS = np.geomspace(0.5, 8, 25)
@@ -98,7 +100,7 @@ def held_out_probabilities(
 
 
 def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[LabelIssue]:
-    """Return the videos whose label is more likely wrong than right, the clearest first.
+    """Return the videos whose label is probably wrong, the clearest first.
 
     ``probabilities`` are the held-out ones (C,) of each video.
     """
@@ -114,15 +116,15 @@ def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[
     p_NC = np.array([probabilities[video] for video in videos], float)
     labels_N = np.array([labels[video] for video in videos])
     issues = []
-    for row in np.flatnonzero(_chances_to_be_wrong(p_NC, labels_N) > 0.5):
+    for row in np.flatnonzero(_are_swapped(p_NC, labels_N) | _are_outliers(p_NC, labels_N)):
         label, predicted = labels_N[row], p_NC[row].argmax()
         given = (split.classes[label], float(p_NC[row, label]))
         issues.append(LabelIssue(videos[row], *given, split.classes[predicted], float(p_NC[row, predicted])))
     return sorted(issues, key=lambda issue: issue.given_score - issue.predicted_score)
 
 
-def _chances_to_be_wrong(p_NC: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
-    """Return the probability that each label is wrong, (N,); zeros unless there is evidence of any.
+def _are_swapped(p_NC: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
+    """Return whether each label is more likely wrong than right, (N,), if there is evidence of several.
 
     A classifier's own mistakes look like wrong labels one by one, but it mostly gives the true class some
     probability. So the labels are modelled as drawn from the probabilities, with a share of them then swapped
@@ -136,7 +138,18 @@ def _chances_to_be_wrong(p_NC: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
     swapped_SPN = shares_S11 * (1 - given_PN) / (p_NC.shape[1] - 1)
     likelihoods_SPN = swapped_SPN + (1 - shares_S11) * given_PN
     fits_SP = np.log(likelihoods_SPN).sum(2)
-    if fits_SP.max() - fits_SP[0].max() < _EVIDENCE:
-        return np.zeros(len(labels_N))
     best = np.unravel_index(fits_SP.argmax(), fits_SP.shape)
-    return np.asarray(swapped_SPN[best] / likelihoods_SPN[best])
+    swapped_N = swapped_SPN[best] > likelihoods_SPN[best] / 2
+    # Most sets have one clip that the classifier gets badly wrong.
+    is_evident = fits_SP[best] - fits_SP[0].max() > _EVIDENCE and swapped_N.sum() > 1
+    return np.asarray(swapped_N & is_evident)
+
+
+def _are_outliers(p_NC: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
+    """Return whether each label is contradicted although nearly all others are clear, (N,)."""
+    log_NC = np.log(p_NC.clip(1e-30))
+    is_label_NC = labels_N[:, None] == np.arange(p_NC.shape[1])
+    margins_N = log_NC[is_label_NC] - np.where(is_label_NC, -np.inf, log_NC).max(1)
+    below_N = np.median(margins_N) - margins_N
+    deviation = 1.4826 * np.median(np.abs(below_N))  # that of a normal distribution with this median
+    return np.asarray((margins_N < 0) & (below_N > _OUTLIER * deviation))

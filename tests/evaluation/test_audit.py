@@ -6,10 +6,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.datasets.labelled_split import labelled_split
+from cocon.classifiers.clips.logistic import softmax
+from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.audit import read_audit
-from cocon.evaluation.label_quality import check_labels
+from cocon.evaluation.label_quality import check_labels, label_issues
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import write_features
 from cocon.files import read_json, write_json, write_text
@@ -149,14 +150,29 @@ def test_wrong_labels_are_found_and_more_labels_help(method: str) -> None:
         assert not curve, "the paper's ensemble is no ridge regression"
 
 
+@pytest.mark.parametrize("swapped", [0, 30])
+def test_a_classifiers_own_mistakes_are_no_label_errors(swapped: int) -> None:
+    """The true classes are drawn from the probabilities, so the classifier is calibrated, and often wrong."""
+    random = np.random.default_rng(0)
+    logits_NC = 5 * random.normal(size=(300, 10))
+    labels_N = (logits_NC + random.gumbel(size=logits_NC.shape)).argmax(1)
+    assert (labels_N != logits_NC.argmax(1)).sum() > 40
+    labels_N[:swapped] = (labels_N[:swapped] + random.integers(1, 10, swapped)) % 10
+    ids = list(map(str, range(300)))
+    split = Split("1", tuple("abcdefghij"), dict(zip(ids, labels_N.tolist(), strict=True)), {})
+    issues = label_issues(split, dict(zip(ids, softmax(logits_NC), strict=True)))
+    doubted = [int(issue.video) for issue in issues]
+    assert sum(number < swapped for number in doubted) >= swapped / 2
+    assert sum(number >= swapped for number in doubted) <= swapped / 5
+
+
 @pytest.mark.thorough
 def test_the_report_shows_disputed_labels_and_frozen_views(capsys: pytest.CaptureFixture[str]) -> None:
     clips = {f"{n}": ("ab"[n % 2], "train" if n < 30 else "test", scene(n, n, 4)) for n in range(36)}
     clips["0"] = ("b", *clips["0"][1:])
     rows = np.tile(np.eye(2), (18, 4)) + np.random.default_rng(0).normal(0, 0.1, (36, 8))
-    assert "The model clearly disagrees with 1 label, which the report shows." in evaluated(
-        clips, rows, capsys
-    )
+    evaluated(clips, rows, capsys)
+    assert read_json(Path("summary.json"))["label_issues"] == 1
     page = shown(labels, Inputs(Path()))
     assert page.texts(".caption")[0].startswith("labelled b, predicted a")
     assert len(page.all("img")) == 4

@@ -14,17 +14,13 @@ from tests.timelines.evaluation.test_protocol import made_up
 
 
 @pytest.mark.thorough
-def test_the_interval_of_timelines_rests_on_their_groups(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_interval_rests_on_the_groups(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Two test recordings are right, and in the third the annotator has swapped two classes."""
     monkeypatch.setattr(protocol, "FULL", Effort(900, 300, 16))
     rows, instants = made_up("abcde")
-    swapped = {"groom": "rear", "rear": "groom"}
+    other = {"groom": "rear", "rear": "groom"}
     rows = [row._replace(split="test") if row.recording in "cde" else row for row in rows]
-    rows = [
-        row._replace(label=swapped.get(row.label, row.label)) if row.group == "e" else row for row in rows
-    ]
+    rows = [row._replace(label=other.get(row.label, row.label)) if row.group == "e" else row for row in rows]
     evaluation, _ = protocol.train(rows, instants, framing="whole")
     write_text(tmp_path / "events/events.json", evaluation.model_dump_json())
     write_events(tmp_path / "events.csv", rows)
