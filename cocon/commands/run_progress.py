@@ -56,7 +56,7 @@ class RunningJob:
     text: str
     stage: str
     logs: list[Path]
-    began: float = field(default_factory=time.monotonic)
+    began: float
     seen: list[tuple[int, float]] = field(default_factory=list)
 
     def line(self, width: int) -> str:
@@ -190,7 +190,8 @@ class Progress:
         rule = fields["rule_name"]
         if stage := self.stage_of(rule):
             text = printable(fields["rule_msg"] or rule)
-            self._jobs[fields["jobid"]] = RunningJob(text, stage, [Path(log) for log in fields["log"]])
+            logs = [Path(log) for log in fields["log"]]
+            self._jobs[fields["jobid"]] = RunningJob(text, stage, logs, time.monotonic())
         else:
             self.made += fields["input"]
 
