@@ -39,7 +39,7 @@ def estimates(project: Project, machine: Machine, plan: Plan, *, is_dry_run: boo
         if is_dry_run:  # a real run names each model, with its licence
             weights = {"weights": sum(notice.missing_weights(config, [dataset]).values())}
             missing = notice.itemised(notice.missing_models(config, [dataset]) | weights) if extracts else ""
-            lines.append(f"download, once, into the cache: {missing}" if missing else "download: nothing")
+            lines.append(f"download, once, into the cache: {missing or 'no pretrained model'}")
         if not is_estimated and not has_begun(config, dataset):
             gpus = machine.gpus.of_run
             lines += [size.line(_verb_of(stages), machine.cores(), gpus), size.advice_on_recipe(gpus)]

@@ -69,8 +69,9 @@ def test_a_folder_is_told_once_to_adapt_and_that_helps(capfd: Capture) -> None:
     told = capfd.readouterr().err.splitlines()
     (line,) = [line for line in told if "unlike the training clips" in line]
     assert re.search(r"9 of 9 videos \(ward/\S+, .* and 4 more\) are unlike", line)
-    counts = Counter(row["label"] for row in read_csv(Path("before.csv")))
-    assert all([label, str(count)] in [line.split()[:2] for line in told] for label, count in counts.items())
+    counts = Counter(row["label"].removeprefix("'") for row in read_csv(Path("before.csv")))
+    for label, count in counts.items():
+        assert any(re.match(rf"{re.escape(label)} +{count} ", said) for said in told)
     assert "`cocon adapt" in line
     assert labels_by("model") != CLASSES
 

@@ -183,10 +183,9 @@ def test_from_a_folder_of_videos_to_the_report(forked: Path, tmp_path: Path) -> 
 
     second = ended(*command, folder=tmp_path)
     assert "Nothing to be done" in second
-    ending = second[second.index("Accuracy: ") :].partition("\n\n")[0]
-    assert ending.partition("\nNext, ")[0] in first
-    assert "Linear probe" not in first + second
-    assert "clips: Linear probe, top-1" in ended(*command, "-v", folder=tmp_path)
+    assert f"report: {report}\n" in second
+    assert all("% on 2 held-out clips" in said and "clips: Retrieval" not in said for said in (first, second))
+    assert "clips: Retrieval, R@1" in ended(*command, "-v", folder=tmp_path)
 
 
 @pytest.fixture(scope="module")
