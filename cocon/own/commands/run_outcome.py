@@ -46,15 +46,14 @@ def _use_of_model(config: Config, name: str) -> Iterator[str]:
     yield f"model: {(folder / 'model').absolute()}"
     views = "".join(f" --view {view}=NEW_{view.upper()}" for view in _views_to_give(config, name))
     model = shlex.join([str(folder / "model"), *plugin_options()])
-    predict = f"cocon predict NEW_FOLDER{views} --model {model}"
     if not read_json(folder / "model" / "model.json")["classes"]:
         example = "VIDEO" if config.views_of(name).of_video else "FILE"
         project = shlex.join([str(folder), *plugin_options()])
         yield f"Next, find similar moments: cocon search {example} --in {project}"
     elif config.datasets[name].form == CLIPS:
-        yield f"Next, label new clips: {predict}"
+        yield f"Next, label new clips: cocon predict NEW_FOLDER{views} --model {model}"
     else:
-        yield f"Next, draw the timelines of new recordings: {predict} --timeline"
+        yield f"Next, draw new timelines: cocon predict NEW_FOLDER{views} --model {model} --timeline"
     yield from guide_for(config, name).what_to_label()
 
 

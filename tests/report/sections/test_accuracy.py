@@ -174,4 +174,4 @@ def test_the_top_says_what_pretraining_does_to_each_view(tmp_path: Path) -> None
         for pretraining, top1 in zip(("random", "cocon"), pair, strict=True)
     ]
     sentence = shown(accuracy, summarised(tmp_path, rows)).texts(".prose")[0]
-    assert sentence.endswith("takes rgb from 17.0 to 50.0 %, flow from 47.0 to 77.0 % in top-1.")
+    assert sentence.endswith("of rgb alone from 17.0 to 50.0 %, of flow alone from 47.0 to 77.0 %.")
