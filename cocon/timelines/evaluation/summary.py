@@ -1,13 +1,12 @@
 """The evaluation of timelines in words and tables, for the terminal, the report and the model's card."""
 
-import re
-import textwrap
 from collections.abc import Mapping
 from itertools import starmap
 
+from cocon.evaluation.accuracy_table import COLUMNS, wrapped
 from cocon.registry.views import view_named
 from cocon.text.terminal import aligned, duration, printable
-from cocon.text.words import counted, listed
+from cocon.text.words import counted, listed, natural_key
 from cocon.timelines.classifier.peaks import NEAR_SECONDS
 from cocon.timelines.evaluation.matching import NEAR_FRAMES, OVERLAPS
 from cocon.timelines.evaluation.metrics import Figures
@@ -114,14 +113,13 @@ def agreement_table(agreement: Agreement, model: Figures | None = None) -> list[
         if model:
             cells.append(_cell(model_f1.get(row.label)))
         rows.append(cells)
-    return [headings, *sorted(rows, key=lambda cells: natural(cells[0]))]
+    return [headings, *sorted(rows, key=lambda cells: natural_key(cells[0]))]
 
 
 def format_agreement(agreement: Agreement, model: Figures | None = None) -> str:
     """Return the agreement of the observers as text for the terminal."""
-    return (
-        f"{textwrap.fill(agreement_in_words(agreement), 100)}\n{aligned(agreement_table(agreement, model))}"
-    )
+    title = wrapped([agreement_in_words(agreement)], COLUMNS)
+    return f"{title}\n{aligned(agreement_table(agreement, model))}"
 
 
 def sources_in_words(evaluation: Evaluation) -> list[str]:
@@ -203,11 +201,6 @@ def strict_f1(figures: Figures) -> float:
     return sum(f1 * count for f1, count in rows) / max(1, sum(count for _, count in rows))
 
 
-def natural(label: str) -> list[tuple[str, int]]:
-    """Return a key by which G2 is sorted before G10."""
-    return [(text, int(digits or -1)) for text, digits in re.findall(r"([^0-9]*)([0-9]{0,18})", label)]
-
-
 def class_tables(figures: Figures) -> list[list[list[str]]]:
     """Return a table of the classes that last and one of the points, as far as there are any."""
     measures = ["precision", "recall"]
@@ -226,7 +219,7 @@ def class_tables(figures: Figures) -> list[list[list[str]]]:
         ]
     ]
     points = [["points", "events", "found", "count error", "within", *measures, "F1", "time error", alarms]]
-    for row in sorted(figures.classes, key=lambda row: natural(row.label)):
+    for row in sorted(figures.classes, key=lambda row: natural_key(row.label)):
         counts = [printable(row.label), f"{row.events:,}", f"{row.found:,}"]
         usual = [*map(_cell, (row.precision, row.recall, row.f1))]
         errors = [_cell(row.boundary_error, " s"), f"{row.false_alarms_per_hour:.1f}"]
@@ -250,18 +243,13 @@ def format_evaluation(evaluation: Evaluation | Unmeasured) -> str:
     if evaluation.fast:
         views += f"; with --fast: {', '.join(evaluation.fast.views)}"
     if isinstance(evaluation, Unmeasured):
-        return f"{textwrap.fill(evaluation.no_accuracy, 100)}\n{views}"
-    for sentence in sources_in_words(evaluation):
-        views += "\n" + textwrap.fill(f"  {sentence}", 100, subsequent_indent="    ")
+        return wrapped([evaluation.no_accuracy, views], COLUMNS)
     tables = "\n\n".join(map(aligned, [*class_tables(evaluation.delivered.figures), overview(evaluation)]))
-    notes = textwrap.fill(caveat(evaluation), 100)
-    failures = [
-        textwrap.fill(
-            printable(f"  {failure.label}: {' '.join(failure.causes)}"), 100, subsequent_indent="    "
-        )
-        for failure in evaluation.failures
-    ]
-    text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{views}\n{notes}".rstrip()
+    notes = wrapped([views, *sources_in_words(evaluation), caveat(evaluation)], COLUMNS)
+    text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{notes}"
     if evaluation.agreement:
         text += f"\n\n{format_agreement(evaluation.agreement, evaluation.delivered.figures)}"
-    return "\n".join([text, "", "Why some classes are not found well:", *failures]) if failures else text
+    failures = [printable(f"{failure.label}: {' '.join(failure.causes)}") for failure in evaluation.failures]
+    if failures:
+        text += f"\n\nWhy some classes are not found well:\n{wrapped(failures, COLUMNS)}"
+    return text
