@@ -320,7 +320,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     def predict_proba(
         self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None
     ) -> np.ndarray:
-        """Return the probabilities of ``classes_``, (N, C); an unreadable video gets NaN and a warning.
+        """Return the probabilities of ``classes_``, (N, C); NaN for a blank or unreadable video.
 
         The arguments are those of :meth:`annotate`.
 
@@ -338,9 +338,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         labels = list(self._labels.values())
         rows = []
         for result in results:
-            default = 0.0 if result.usable else np.nan  # a column of zeros in training is no class
+            default = 0.0 if result.scores else np.nan  # a column of zeros in training is no class
             rows.append([result.scores.get(labels[column], default) for column in self._columns])
-        return np.array(rows, np.float32 if all(result.usable for result in results) else np.float64)
+        return np.array(rows, np.float32 if all(result.scores for result in results) else np.float64)
 
     @available_if(lambda self: self._has_decision_function())  # type: ignore[untyped-decorator]
     def decision_function(self, videos: AnyVideos) -> np.ndarray:
@@ -501,8 +501,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         explanations = Explanations()
         with self._given(videos, views, rate) as (model, listed), own_files(listed):
             for result, of_video in explain(Predictor.of_model(model, fast=fast), listed):
-                if not result.usable:
-                    _warn_if_unreadable({result.video: result.reason})
+                if not of_video:
+                    log.warning("%s", printable(f"{result.video} has no explanation: {result.reason}"))
                     explanations.unreadable[result.video] = result.reason
                 for one in of_video:
                     runner_up = self._labels.get(one.runner_up)

@@ -20,7 +20,7 @@ import numpy as np
 from pydantic import TypeAdapter
 
 from cocon.config.schema.persons import MovenetParameters
-from cocon.files import assets
+from cocon.files import assets, write_text
 from cocon.machine.exit_status import explain
 from cocon.registry.plugins import load_plugins
 from cocon.shards.codecs import pack_lightly
@@ -141,7 +141,7 @@ def _extract(request: Mapping[str, Any], networks: dict[Any, Any], progress: Pro
         if isinstance(mask, MotionMask) and request.get("subject"):
             mask.subject = TypeAdapter(Subject).validate_python(request["subject"])
             zoom = partial(mask.zoom_of, as_displayed=request["decoding"].get("as_displayed", False))
-    extract(
+    summary = extract(
         {video: Path(path) for video, path in request["videos"].items()},
         outputs,
         spans={video: Span(*span) for video, span in request["spans"].items()},
@@ -152,6 +152,8 @@ def _extract(request: Mapping[str, Any], networks: dict[Any, Any], progress: Pro
         zoom=zoom,
         **request["decoding"],
     )
+    for output in outputs:  # not every view shows whether the picture was blank
+        write_text(output.path.with_name("blank.json"), json.dumps(summary.blank))
 
 
 if __name__ == "__main__":

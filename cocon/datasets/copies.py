@@ -41,7 +41,6 @@ _CLEAR_MOTION = 1.0
 _SAME_MOTION = 0.97
 _QUERIES_AT_ONCE = 128
 _MANY = 500  # from so many queries on, the search takes seconds, and shows its progress
-_BLANK = 2  # grey levels between the darkest and the brightest pixel
 _NOISE = 2.0  # grey levels: fainter texture does not survive compression
 _STILL = 0.01  # squared grey levels: without any motion, the pictures decide
 
@@ -191,11 +190,6 @@ def _aligned_similarity(a_THW: np.ndarray, b_THW: np.ndarray, exact_from: float)
     if of_motion >= _SAME_MOTION and of_texture >= _PLAIN_TEXTURE and motions[0].var() > _CLEAR_MOTION:
         return of_motion
     return min(of_motion, of_texture)
-
-
-def is_blank(signature_THW: np.ndarray) -> bool:
-    """Return whether a signature shows nothing, as that of a covered lens."""
-    return not signature_THW.size or bool(np.ptp(signature_THW) <= _BLANK)
 
 
 def has_motion(signature_THW: np.ndarray) -> bool:

@@ -99,13 +99,14 @@ class EmbeddingSpace:
             at_once: the number of videos that are extracted together.
             kept: holds the finished chunks, so that a stopped command resumes.
         """
+        windows_of = partial(self.features.of_videos, views=self.widths, keep_blank=True)
 
         def compute(chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
-            return map(as_chunk, self.features.of_videos(chunks, self.widths, at_once=at_once))
+            return map(as_chunk, windows_of(chunks, at_once=at_once))
 
         chunks_by_video = list(map(self._chunks_of, videos))
         if all(len(chunks) == 1 for chunks in chunks_by_video):
-            yield from self.features.of_videos(videos, self.widths, at_once=at_once)
+            yield from windows_of(videos, at_once=at_once)
             return
         encoded = resumed_chunks(chunks_by_video, compute, kept, at_once)
         for video, chunks in zip(videos, chunks_by_video, strict=True):

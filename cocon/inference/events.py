@@ -13,6 +13,7 @@ from cocon.datasets.chunks import chunks_of, extent_of, within
 from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
 from cocon.errors import DatasetError
 from cocon.export.embeddings import video_status
+from cocon.inference.views.blank import BLANK, PARTLY_BLANK, extracted_blank_time, visible_steps
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.inference.views.observed import MeasuredRecording, ObservedModel, about_absence
@@ -47,6 +48,7 @@ log = logging.getLogger(__name__)
 
 #: Keys among the arrays of a chunk. The dot keeps them apart from the names of views.
 _PRESENCE = ".presence"
+_BLANK_TIME = ".blank"
 _THUMBNAILS = ".thumbnails"
 _OUTLINES = ".outlines"
 _ZOOM = ".zoom"
@@ -149,7 +151,7 @@ class EventSegmenter:
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[StepScores | None, str]]:
         """Yield the scores of each video, or None, and what is wrong with it.
 
-        Time that cannot be read has no rows.
+        Time that cannot be read, or whose picture is blank, has no rows.
         """
         if not self.views:
             yield from map(self._without_video, videos)
@@ -186,6 +188,7 @@ class EventSegmenter:
         projections = self.classifier.projections
         reasons = []
         outlines_and_zooms = []
+        blank_B2 = np.zeros((0, 2))
         models = {name: self.observed[name] for name in by_source(projections) if name in self.observed}
         observed = MeasuredRecording(models, video.signals, self.features.reference)
         with SpooledRecording(self.classifier) as recording:
@@ -193,10 +196,13 @@ class EventSegmenter:
                 reasons.append(reason)
                 if arrays:
                     arrays = {**arrays, **observed.components(projections, arrays["times"][:-1])}
-                    recording.append(self._chunk(arrays, is_whole=len(chunks) == 1))
+                    chunk = self._chunk(arrays, is_whole=len(chunks) == 1)
+                    blank_B2 = np.concatenate([blank_B2, arrays.get(_BLANK_TIME, blank_B2[:0])])
+                    for rows in visible_steps(blank_B2, chunk.times[:-1], self.classifier.step):
+                        recording.append(chunk.part(rows))
                 if _OUTLINES in arrays:
                     outlines_and_zooms.append((arrays[_OUTLINES], arrays[_ZOOM]))
-            if scores := self._scores(recording):
+            if scores := self._scores(recording, blank_B2):
                 warnings = (
                     *self._warnings(scores, recording, outlines_and_zooms),
                     *observed.warnings(self.classifier.consequences),
@@ -254,8 +260,10 @@ class EventSegmenter:
             step = max(self.classifier.step, recording.frame_interval())
             yield from about_absence(name, absent_T, step, self.classifier.consequences.get(name, ""))
 
-    def _scores(self, recording: SpooledRecording) -> StepScores | None:
-        sections = list(recording.scores())
+    def _scores(self, recording: SpooledRecording, blank_B2: np.ndarray) -> StepScores | None:
+        sections = []
+        for section in recording.scores():  # a track bridges short gaps
+            sections += map(section.part, visible_steps(blank_B2, section.times_T, self.classifier.step))
         if not sections:
             return None
         times = [np.c_[section.times_T, np.append(section.times_T[1:], section.end)] for section in sections]
@@ -312,6 +320,8 @@ class EventSegmenter:
                     yield EncodedChunk({}, status.reason)
                 elif np.isnan(times := next(iter(shards.values())).times(chunk.id)).any():
                     yield EncodedChunk({}, "it has neither timestamps nor a frame rate")
+                elif np.array_equal(blank_B2 := extracted_blank_time(shards, chunk.id), [times[[0, -1]]]):
+                    yield EncodedChunk({}, joined_clauses(status.reason, BLANK))
                 else:
                     components = {}
                     for name, (view, clip) in sources.items():
@@ -319,6 +329,9 @@ class EventSegmenter:
                         components[name] = projections[name](x_TD) if project else x_TD
                     arrays = components | self._scene(shards, chunk.id, step_times(times, step))
                     differences = self.features.reference.about_pictures(shards, chunk.id)
+                    if len(blank_B2):
+                        arrays[_BLANK_TIME] = blank_B2
+                        differences.append(PARTLY_BLANK)
                     yield EncodedChunk(arrays, joined_clauses(status.reason, *differences))
 
     @without_numba()

@@ -24,6 +24,7 @@ from cocon.inference.persons.live import LivePersons
 from cocon.inference.persons.person import Person
 from cocon.inference.predictor import Predictor
 from cocon.inference.streams.stream import PATIENCE, Source, Stream, Window, WindowSettings
+from cocon.inference.views.blank import BLANK
 from cocon.inference.views.given_frames import FrameCache, GivenFrames
 from cocon.text.terminal import printable
 from cocon.text.words import joined_clauses, listed
@@ -63,7 +64,7 @@ class Answer:
 
     @property
     def label(self) -> Any:
-        """The likeliest class; None for "none of the classes"."""
+        """The likeliest class; None for "none of the classes", and for a blank picture."""
         return self._result.label
 
     @property
@@ -73,7 +74,7 @@ class Answer:
 
     @property
     def score(self) -> float:
-        """The score of the likeliest class; 0 if it should be a person's, and nobody is in view."""
+        """The score of the likeliest class; 0 if the picture is blank, or no wanted person is in view."""
         return self.scores.get(self.label, max(self.scores.values(), default=0.0))
 
     @property
@@ -213,6 +214,8 @@ def _end_of_timeline(result: Result, threshold: float | None) -> Result:
         return result
     start = timeline.span[1] - _ANSWERED_SECONDS
     times_N = timeline.times[timeline.times[:, 1] > start, 0]
+    if not len(times_N):
+        return replace(result, reason=BLANK, over_time=None, segments=())
     scores = dict(zip(timeline.classes, timeline.at(times_N).max(0).tolist(), strict=True))
     if threshold is None:
         has_event = any(segment.label is not None and segment.end > start for segment in result.segments)

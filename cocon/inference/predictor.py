@@ -22,6 +22,7 @@ from cocon.inference.persons.labelling import CROP_REMARKS, crop_aspect, crop_se
 from cocon.inference.persons.person import Person
 from cocon.inference.persons.scene import Scene
 from cocon.inference.saved_model.load import Model
+from cocon.inference.views.blank import BLANK
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import KeptChunks
@@ -191,7 +192,7 @@ class Predictor:
             return
         for video, (scores, reason) in zip(videos, self.scorer.scores(videos), strict=True):
             if scores and reason:
-                scores = replace(scores, warnings=(*_coverage_warnings(video, scores), *scores.warnings))
+                scores = _with_coverage(video, scores, reason)
             yield self._with_timeline(video, scores, reason)
 
     def labelled(self, video: Video, windows: Windows, p_C: np.ndarray) -> Result:
@@ -261,11 +262,16 @@ def _file_states(video: Video) -> list[FileState]:
     return [FileState.of(path) for path in video.files]
 
 
-def _coverage_warnings(video: Video, scores: Scores) -> Iterator[str]:
-    """Yield a warning if the timeline of a damaged video is shorter than the video should be."""
-    if extent := extent_of(video.path):
-        (start, end) = within(video, extent)
-        (first, last) = scores.span
-        missing_seconds = (end - start) - (last - first)
-        if _ROUNDING < missing_seconds < math.inf:
-            yield f"its timeline and totals cover only {last - first:.1f} of {end - start:.1f} s"
+def _with_coverage(video: Video, scores: Scores, reason: str) -> Scores:
+    """Let a timeline span its blank ends, or warn if that of a damaged video is shorter than it should be."""
+    extent = extent_of(video.path)
+    if not extent:
+        return scores
+    (start, end) = within(video, extent)
+    (first, last) = scores.span
+    if BLANK in reason:  # latencies and time bins count from the beginning of the video
+        return replace(scores, extent=(min(start, first), end if last < end < math.inf else last))
+    if not _ROUNDING < (end - start) - (last - first) < math.inf:
+        return scores
+    warning = f"its timeline and totals cover only {last - first:.1f} of {end - start:.1f} s"
+    return replace(scores, warnings=(warning, *scores.warnings))

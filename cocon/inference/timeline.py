@@ -50,7 +50,7 @@ class WindowScores(Scores):
     @property
     def span(self) -> tuple[float, float]:
         """The start and the end of the video in seconds, including frames after the last window."""
-        return float(self.frames[0, 0]), float(self.frames[-1, 1])
+        return self.extent or (float(self.frames[0, 0]), float(self.frames[-1, 1]))
 
 
 @dataclass(frozen=True, eq=False)

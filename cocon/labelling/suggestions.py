@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.datasets.copies import find_copies, is_blank, sketch, stored_signature
+from cocon.datasets.copies import find_copies, sketch, stored_signature
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.datasets.splits import sorted_by_hash
 from cocon.datasets.unlabelled import FEWEST_TESTED
@@ -32,6 +32,7 @@ from cocon.registry.views import PHOTOGRAPH, SIGNAL
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard
 from cocon.timelines.marking.saved_marks import read_with_saved_marks
+from cocon.video.blank import is_blank
 from cocon.workflow.records.store import read
 
 #: Length of an excerpt in a table, s. Its row gets one class, so it is shorter than on the page.

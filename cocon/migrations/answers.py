@@ -3,12 +3,13 @@
 They stand apart from :mod:`cocon.corrections.table`, since a prediction must not import the workflow.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from cocon.migrations.extraction import has_sampled_borders
 from cocon.migrations.releases import number
 from cocon.migrations.signals import has_furniture, has_unjoined_hands
+from cocon.registry.views import view_named
 
 
 def _has_learned_misread_skeletons(model: Mapping[str, Any]) -> bool:
@@ -46,3 +47,8 @@ _TOUCHES = {
 def corrected_answers(model: Mapping[str, Any]) -> list[str]:
     """Return the names of the corrections that have changed the answers of a model, given its JSON."""
     return [name for name, touches in _TOUCHES.items() if touches(model)]
+
+
+def corrected_labels(views: Iterable[str]) -> list[str]:
+    """Return the names of the corrections that have changed the labels from these views, but no embedding."""
+    return ["blank"] if any(not view_named(view).is_observed for view in views) else []

@@ -1,4 +1,4 @@
-"""Upgrades files of scores, of formats 1 and 2. The second only added videos with several labels."""
+"""Upgrades files of scores, of formats 1 to 3. The later ones only added several labels, and the extent."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -42,7 +42,7 @@ def test_the_views_add_up_to_the_lead(
     assert why.heat_map is None
     page = Path("why.html").read_text()
     assert f"is {why.lead:+.2f} in log-odds, the sum of these views" in page
-    assert '<bdi>missing.mp4</bdi></p>\n  <p class="remark">It cannot be read: ' in page
+    assert '<bdi>missing.mp4</bdi></p>\n  <p class="remark">It has no explanation: ' in page
     assert "name a range of it" in why.remarks[-1]
 
 

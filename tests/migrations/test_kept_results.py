@@ -55,6 +55,19 @@ def pending(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return ids
 
 
+@pytest.fixture
+def without_correction_of_labels(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Labels are named as embeddings are, and the archive has more cases of them."""
+    monkeypatch.setattr("cocon.inference.archive.computation.corrected_labels", lambda views: [])
+
+
+def test_only_labels_of_pictures_are_computed_again_since_these_may_be_blank(pending: list[str]) -> None:
+    for command in (FRAMES, VECTORS, RECORDING, TRACKS):
+        main(command.split())
+    assert pending == ["kept/frames/a", "new/day.mp4"]
+
+
+@pytest.mark.usefixtures("without_correction_of_labels")
 @pytest.mark.parametrize("command", [LABELS, FRAMES, VECTORS, PAIRED, RECORDING, TRACKS])
 def test_they_give_the_same_table_without_computing(command: str) -> None:
     output = Path(command.split()[-1])
@@ -63,11 +76,13 @@ def test_they_give_the_same_table_without_computing(command: str) -> None:
     assert_the_same_table(output, former, seconds=0)
 
 
+@pytest.mark.usefixtures("without_correction_of_labels")
 def test_a_range_of_a_large_file_is_computed_again(pending: list[str]) -> None:
     main(RANGE.split())
     assert pending == ["kept/large.mp4@0-2"]
 
 
+@pytest.mark.usefixtures("without_correction_of_labels")
 def test_a_changed_file_and_a_damaged_result_are_computed_again(pending: list[str]) -> None:
     with Path("kept/large.mp4").open("r+b") as file:
         file.seek(3_000_000)
@@ -80,6 +95,7 @@ def test_a_changed_file_and_a_damaged_result_are_computed_again(pending: list[st
     assert pending == ["kept/large.mp4", "clips/squat/1.mp4"]
 
 
+@pytest.mark.usefixtures("without_correction_of_labels")
 def test_a_correction_reaches_them(pending: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("cocon.migrations.answers._TOUCHES", {"wrong": lambda model: True})
     main(FRAMES.split())
@@ -95,6 +111,7 @@ def with_reason(reason: str) -> Callable[[Arrays], Arrays]:
     return changed
 
 
+@pytest.mark.usefixtures("without_correction_of_labels")
 @pytest.mark.parametrize(
     ("command", "change"),
     [

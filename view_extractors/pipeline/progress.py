@@ -37,6 +37,7 @@ class Summary:
         borders: which borders were cut off the videos of the shards, in words; empty if none.
         nobody: the share of frames without a detected person, by view; None for views that detect none.
         backends: the name of each view's backend.
+        blank: by the id of a video, whether each of its frames shows nothing.
     """
 
     ok: int = 0
@@ -47,6 +48,7 @@ class Summary:
     busy: dict[str, float] = field(default_factory=lambda: dict.fromkeys(STAGES, 0.0))
     nobody: dict[str, float | None] = field(default_factory=dict)
     backends: dict[str, str] = field(default_factory=dict)
+    blank: dict[str, list[bool]] = field(default_factory=dict)
     advice: list[str] = field(default_factory=list)
     borders: str = ""
     _counting: Lock = field(default_factory=Lock, init=False, repr=False, compare=False)

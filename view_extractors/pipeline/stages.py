@@ -23,6 +23,7 @@ from cocon.shards import ShardWriter
 from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
 from cocon.video import Footage, Instant, Region, Span, VideoError, VideoMissingError, VideoReader, open_video
+from cocon.video.blank import is_blank_frame
 from cocon.video.decoder import share_kept
 from cocon.video.footage import decoding_key
 from cocon.video.motion import Repeats
@@ -348,10 +349,15 @@ class Stages:
             extractor.zoom = zoom
         if region := item.region:
             instants = (instant.cropped(region, side) for instant in instants)
+        instants = map(partial(self._noting_blank, item), instants)
         prepared: Callable[[Instant], Instant] = (
             Instant.brightened if decoding.brighten else lambda instant: instant
         )
         return with_repeats(instants, prepared, zoom) if decoding.skip_unchanged else map(prepared, instants)
+
+    def _noting_blank(self, item: WorkItem, instant: Instant) -> Instant:
+        self._summary.blank.setdefault(item.id, []).append(is_blank_frame(instant.frame))
+        return instant
 
     def _batch(self, instants: Iterator[Instant], shared: VideoReader | None) -> list[Instant]:
         """Take the next batch of frames, limited in number and in bytes.

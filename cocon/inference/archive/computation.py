@@ -1,10 +1,12 @@
 """The one description of a computation, under which its results and its chunks are kept."""
 
+from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from typing import Any, Self
 
 from cocon.files import fingerprint
 from cocon.inference.views.features import FeatureExtractor
+from cocon.migrations.answers import corrected_labels
 from cocon.training.source_code import extraction_code
 
 
@@ -24,12 +26,12 @@ class Computation:
     corrections: tuple[str, ...] = ()
 
     @classmethod
-    def of(cls, task: Any, features: FeatureExtractor) -> Self:
-        """Describe a task whose features come from this extractor."""
+    def of(cls, task: Any, features: FeatureExtractor, classified: Iterable[str] = ()) -> Self:
+        """Describe a task whose features come from this extractor. ``classified`` are the views it labels."""
         code = extraction_code(features.extraction, readers=True)
         # Only the hashes count, since the files of plugins may move.
         plugins = sorted(digest for name, digest in code.items() if name != "release")
-        return cls(task, tuple(plugins), tuple(features.corrections))
+        return cls(task, tuple(plugins), (*features.corrections, *corrected_labels(classified)))
 
     @property
     def key(self) -> str:

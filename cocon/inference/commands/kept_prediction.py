@@ -27,7 +27,8 @@ def kept_results(
     task: object = predictor.fingerprint
     if model and args.labels:  # the remarks compare each video with the training of that model
         task = [task, model.config.unadapted_checksum]
-    kept = computing.kept_results(videos, folder_beside(outputs), Computation.of(task, predictor.features))
+    computation = Computation.of(task, predictor.features, predictor.scorer.views)
+    kept = computing.kept_results(videos, folder_beside(outputs), computation)
 
     def compute(pending: Sequence[Video]) -> Iterator[Entry]:
         return map(entry_of, predictor.resuming_from(kept.chunks).results_by_video(pending))

@@ -74,7 +74,7 @@ def _deliver(args: argparse.Namespace, predictor: Predictor) -> None:
             rows = [_cells(row) for row in answer.rows(args.top_k or 1)]
             for table in tables:
                 table.append(rows)
-            labels = "  ".join(f"{row['label']} {row['score']}" for row in rows)
+            labels = "  ".join(f"{row['label']} {row['score']}" for row in rows).strip() or answer.reason
             if args.per_person:
                 labels = f"person {answer.person.number}: {labels}" if answer.person else NO_PERSON
             say(printable(f"{answer.time:%H:%M:%S} {answer.end:8.2f} s: {labels}"))

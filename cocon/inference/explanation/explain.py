@@ -49,7 +49,7 @@ def explain(
         log.info("explaining %s (%d of %d)", printable(video.id), number, len(videos))
         ((windows, p_C),) = predictor.labeller.predict([video])
         result = predictor.labelled(video, windows, p_C).decoded(threshold)
-        if not result.usable:
+        if not result.scores:
             yield result, []
             continue
         labels = result.labels or [predictor.classes[p_C.argmax()]]
@@ -153,7 +153,7 @@ def predict_copies(
         with as_files(batch, clip.fps, keep_frames=predictor.takes_frames) as (given, _):
             if predictor.other_inputs:
                 given = [replace(video, id=copy.id, location=copy.location) for copy in given]
-            for windows, p_C in predictor.labeller.predict(given):
+            for windows, p_C in predictor.labeller.predict(given, keep_blank=True):  # a cover may hide all
                 rows.append(p_C if windows.usable else np.full(len(predictor.classes), np.nan))
     return np.array(rows, float)
 

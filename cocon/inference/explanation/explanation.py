@@ -60,7 +60,7 @@ class Explanations(list[Explanation]):
     """An :class:`Explanation` for each label of each readable video, in order.
 
     Attributes:
-        unreadable: by the id of each other video, the reason why it cannot be read.
+        unreadable: by the id of each other video, the reason why it is blank or cannot be read.
     """
 
     def __init__(self, explanations: Iterable[Explanation] = ()) -> None:

@@ -57,7 +57,7 @@ def explained(
 def _with_sections(predictor: Predictor, threshold: float | None, videos: Sequence[Video]) -> Iterator[Entry]:
     """Yield the result of each video, with its part of the page."""
     for result, explanations in explain(predictor, videos, threshold):
-        if result.usable:
+        if explanations:
             yield entry_of([result], "\n".join(map(section_of, explanations)))
         else:
             yield entry_of([result], section_of_unreadable(result.video, result.reason))

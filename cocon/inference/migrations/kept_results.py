@@ -127,9 +127,6 @@ def _are_certain_scores(video: Video, arrays: Arrays) -> bool:
     results = parse_object(str(arrays["results"]))["videos"]
     if any(_may_be_incomplete(result["reason"]) for result in results):
         return False
-    # Where a second camera could not be read, a timeline only warned of its absence.
-    if video.second_videos and any(result.get("fields", {}).get("warnings") for result in results):
-        return False
     # The chunks of windows were resumed whatever the rate, the columns and the offset of a sensor were.
     return not (video.signals and "0.frames" in arrays and np.ptp(arrays["0.frames"]) > _NEVER_IN_CHUNKS)
 

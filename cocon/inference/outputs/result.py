@@ -8,6 +8,7 @@ from typing import Any, Self
 from cocon.datasets.manifest import Video
 from cocon.inference.persons.person import Person
 from cocon.inference.timeline import MultiLabelScores
+from cocon.inference.views.blank import BLANK
 from cocon.shards.format import FileState
 from cocon.signals.clock import SignalFile
 from cocon.text.words import clauses_of
@@ -76,7 +77,7 @@ class Result:
 
     @property
     def label(self) -> Any:
-        """A whole video's likeliest class; None below the threshold, in a timeline, or if unreadable."""
+        """A whole video's likeliest class; None below the threshold, in a timeline, or without scores."""
         return next(iter(self.labels), None)
 
     @property
@@ -103,7 +104,8 @@ class Result:
     @property
     def usable(self) -> bool:
         """Whether the video could be read."""
-        return bool(self.scores) or self.over_time is not None or NO_PERSON in self.remarks
+        shows_nothing = any(remark.endswith((NO_PERSON, BLANK)) for remark in self.remarks)
+        return bool(self.scores) or self.over_time is not None or shows_nothing
 
     @property
     def warnings(self) -> tuple[str, ...]:

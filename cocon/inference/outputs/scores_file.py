@@ -21,7 +21,7 @@ from cocon.video import Span
 from cocon.video.reading import READING, Reading
 
 FORMAT = "cocon-scores"
-VERSION = 2
+VERSION = 3
 _KINDS: dict[str, type[Scores]] = {kind.kind: kind for kind in (WindowScores, MultiLabelScores, StepScores)}
 
 

@@ -23,6 +23,7 @@ from cocon.export.embeddings import video_status
 from cocon.features.clips.selection import stored_views
 from cocon.inference.saved_model.networks import NETWORKS, check_runnable, fetch_networks, place_of
 from cocon.inference.saved_model.onnx_files import Encodes
+from cocon.inference.views.blank import blank_time, extracted_blank_time
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.given_frames import GivenFrames, stored_pictures
 from cocon.inference.views.observed import ObservedModel, about_file
@@ -47,6 +48,7 @@ from cocon.student.runtime import Network
 from cocon.text.words import joined_clauses
 from cocon.timelines.features.blocks import BlockEncoder
 from cocon.timelines.features.encode import step_features
+from cocon.video.blank import is_blank_frame
 from cocon.video.subject import Subject
 
 if TYPE_CHECKING:
@@ -145,6 +147,8 @@ class FeatureExtractor:
         views: Collection[str],
         clip: Clip | None = None,
         at_once: int = AT_ONCE,
+        *,
+        keep_blank: bool = False,
     ) -> Iterator[Windows]:
         """Yield the windows of every video, in order. Only what ``views`` need is extracted.
 
@@ -153,13 +157,15 @@ class FeatureExtractor:
             views: the views whose features are wanted.
             clip: overrides the window settings of the training.
             at_once: the number of videos that are extracted together.
+            keep_blank: whether time with a blank picture has windows too.
 
         Raises:
             CoConError: the extraction failed as a whole, or differs from that of training.
         """
         clip = clip or self.clip
         if videos and all(isinstance(video, GivenFrames) for video in videos):
-            yield from (self._of_given_frames(cast(GivenFrames, video), views, clip) for video in videos)
+            for video in videos:
+                yield self._of_given_frames(cast(GivenFrames, video), views, clip, keep_blank)
             return
         streams = {}
         for origin, origin_views in by_origin(views).items():
@@ -169,7 +175,7 @@ class FeatureExtractor:
             elif view_named(origin_views[0]).is_observed:
                 streams[origin] = self._of_signals(having, origin_views, clip, at_once)
             else:
-                streams[origin] = self._of_frames(having, origin_views, clip, at_once)
+                streams[origin] = self._of_frames(having, origin_views, clip, at_once, keep_blank)
         with contextlib.ExitStack() as running:
             for stream in streams.values():
                 running.callback(stream.close)
@@ -193,7 +199,9 @@ class FeatureExtractor:
             self._loaded_student = Network(self._encoders.get(MOBILENET), self._threads)
         return self._loaded_student
 
-    def _of_given_frames(self, video: GivenFrames, views: Collection[str], clip: Clip) -> Windows:
+    def _of_given_frames(
+        self, video: GivenFrames, views: Collection[str], clip: Clip, keep_blank: bool
+    ) -> Windows:
         """Return the windows of frames in memory, in the views of the student."""
         if self.extraction[MOBILENET].get("cut_borders"):
             video = video.without_borders()
@@ -201,6 +209,9 @@ class FeatureExtractor:
         frames_F2 = frame_times(times)
         features = self._by_student(pictures, views, clip)
         windows = Windows(video.id, OK, "", frames_F2, window_times(frames_F2, clip), features)
+        if not keep_blank:
+            is_blank_F = [is_blank_frame(video.pictures[round(time * video.fps)]) for time in times[:-1]]
+            windows = windows.without_blank(blank_time(is_blank_F, times))
         height, width = video.pictures[0].shape[:2]
         traits = clip_traits(pictures, width / height) if self._is_clip(video) else picture_traits(pictures)
         return _with_doubts(windows, self.reference.about_frames(MOBILENET, traits))
@@ -223,7 +234,7 @@ class FeatureExtractor:
         return {view: video_features.features(view, self.mirror) for view in views}
 
     def _of_frames(
-        self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int
+        self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int, keep_blank: bool
     ) -> Generator[Windows, None, None]:
         """Yield the windows of the videos themselves, or of one of their second videos."""
         are_clips = all(map(self._is_clip, videos))
@@ -234,6 +245,8 @@ class FeatureExtractor:
         for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
             share_shards_of_box(shards, clip.follows)
             for windows in self.windows(shards, [video.id for video in part], views, clip):
+                if windows.usable and not keep_blank:
+                    windows = windows.without_blank(extracted_blank_time(shards, windows.id))
                 doubts = self.reference.about_pictures(shards, windows.id, is_clip=are_clips)
                 if not self.untrimmed:
                     doubts.append(self.reference.about_persons(shards, windows.id))
@@ -499,7 +512,7 @@ def _second_video(video: Video, origin: str) -> Video:
 
 
 def _with_doubts(windows: Windows, doubts: Sequence[str]) -> Windows:
-    return replace(windows, reason=joined_clauses(windows.reason, *doubts))
+    return replace(windows, reason=joined_clauses(windows.reason, *doubts)) if windows.usable else windows
 
 
 @contextlib.contextmanager

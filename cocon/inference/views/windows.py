@@ -9,8 +9,10 @@ import numpy as np
 
 from cocon.data.windows import lie_apart
 from cocon.datasets.manifest import REPAIRED, SKIPPED
+from cocon.inference.views.blank import BLANK, PARTLY_BLANK
 from cocon.signals.sampling import rate_of
-from cocon.timelines.classifier.intervals import interpolated
+from cocon.text.words import joined_clauses
+from cocon.timelines.classifier.intervals import covered, holding, interpolated, merged
 
 #: A signal has a gap where more than so many samples in a row are missing.
 _GAP_SAMPLES = 5
@@ -68,6 +70,20 @@ class Windows:
         in_gap_W = (first_W == stop_W) & (intervals_M[first_W] > _GAP_SAMPLES / rate_of(times_N))
         features = {view: np.where(in_gap_W[:, None], np.nan, x_WD) for view, x_WD in self.features.items()}
         return replace(self, features=features)
+
+    def without_blank(self, blank_B2: np.ndarray) -> "Windows":
+        """Drop the frames in these stretches of seconds, and the windows that lie mostly in them."""
+        if not len(blank_B2):
+            return self
+        is_kept_W = covered(blank_B2, self.times) < np.diff(self.times)[:, 0] / 2
+        middles_F = self.frames.mean(1)
+        has_window_F = holding(merged(self.times[is_kept_W]), middles_F) >= 0
+        is_kept_F = has_window_F & (holding(blank_B2, middles_F) < 0)
+        if not is_kept_F.any():
+            return Windows(self.id, SKIPPED, joined_clauses(self.reason, BLANK))
+        features = {view: x_WD[is_kept_W] for view, x_WD in self.features.items()}
+        reason = joined_clauses(self.reason, PARTLY_BLANK)
+        return Windows(self.id, REPAIRED, reason, self.frames[is_kept_F], self.times[is_kept_W], features)
 
 
 def joined_windows(video_id: str, by_origin: Mapping[str, Windows], *, by_time: bool = False) -> Windows:

@@ -13,7 +13,6 @@ from cocon.datasets.copies import (
     COPY_SIMILARITY,
     FPS,
     has_motion,
-    is_blank,
     signature,
     similarity,
     sketch,
@@ -22,6 +21,7 @@ from cocon.datasets.copies import (
 from cocon.datasets.digests import DIGEST_LENGTH, digest, digest_frames
 from cocon.datasets.scenes import colour_histogram
 from cocon.video import Span, VideoError, duration
+from cocon.video.blank import is_blank
 
 #: The seconds of a window that is compared.
 _WINDOW = BEGINNING / FPS

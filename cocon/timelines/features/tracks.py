@@ -93,6 +93,16 @@ class Chunk(NamedTuple):
         seen = {view: z_TK[rows] for view, z_TK in components.items()}
         return cls(times[np.r_[rows, rows.max(initial=-1) + 1]], seen, presence_T[rows])
 
+    def part(self, rows: slice) -> "Chunk":
+        """Return the chunk of a slice of the frames. Where it begins between thumbnails, it gets the next."""
+        times = self.times[rows.start : rows.stop + 1]
+        components = {view: z_TK[rows] for view, z_TK in self.components.items()}
+        thumbnails_SHW = self.thumbnails_SHW
+        if thumbnails_SHW is not None:
+            next_S = np.searchsorted(thumbnail_rows(self.times), rows.start + thumbnail_rows(times))
+            thumbnails_SHW = thumbnails_SHW.take(next_S, axis=0, mode="clip")
+        return Chunk(times, components, self.presence_T[rows], thumbnails_SHW)
+
 
 class Track(NamedTuple):
     """The steps of a recording, or of a part of it between two interruptions.

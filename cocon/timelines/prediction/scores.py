@@ -44,6 +44,7 @@ class Scores(ABC):
         probabilities: float32 (T, C).
         warnings: why these scores may be wrong: sentences without the video's name and without a full
             stop, such as "it is unlike the training recordings".
+        extent: the start and the end of a video whose blank time has no rows; None for any other.
     """
 
     #: Identifies the subclass in files.
@@ -53,6 +54,7 @@ class Scores(ABC):
     times: np.ndarray
     probabilities: np.ndarray
     warnings: tuple[str, ...] = field(default=(), kw_only=True)
+    extent: tuple[float, float] | None = field(default=None, kw_only=True)
 
     @abstractmethod
     def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:
@@ -65,7 +67,7 @@ class Scores(ABC):
     @property
     def span(self) -> tuple[float, float]:
         """The start and the end of the video, in seconds."""
-        return float(self.times[0, 0]), float(self.times[-1, 1])
+        return self.extent or (float(self.times[0, 0]), float(self.times[-1, 1]))
 
 
 def check_decoding(threshold: float | None, min_duration: float | None) -> None:
