@@ -12,6 +12,8 @@ MMPOSE := workflow/envs/mmpose.post-deploy.sh
 RECORDING := data/demo_recording
 PIP_INSTALL := -m pip --disable-pip-version-check install --quiet --no-compile
 PIP := $(BIN)/python $(PIP_INSTALL) --constraint requirements.txt
+# Follows an installation: what it prints is shown only if it fails.
+QUIETLY = > $(@D)/install.log 2>&1 || { cat $(@D)/install.log; exit 1; }
 WINDOWS := $(CURDIR)/.venv-windows
 INSTALL_WINE := sh tests/apt_install.sh "wine ld" wine wine64 binutils
 INSTALL_SLURM := sh tests/apt_install.sh "slurmctld slurmd munged slurmdbd mariadbd my_print_defaults" \
@@ -27,6 +29,9 @@ MARKED = -m $(1) $(sort $(shell grep -rlw --include 'test_*.py' 'mark\.$(1)' tes
 
 # Some containers set it. Every process would compile its modules again: three seconds of a training are torch's.
 unexport PYTHONDONTWRITEBYTECODE
+
+# A step that has failed leaves no file by which it would count as done.
+.DELETE_ON_ERROR:
 
 .PHONY: demo gpu-report help coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
@@ -210,15 +215,15 @@ docs: .venv-docs/ready
 	@echo "$(CURDIR)/site/index.html"
 
 # What a run needs. The versions are pinned in requirements.txt.
-.venv/run: .venv/bin/python pyproject.toml requirements.txt
+.venv/run: pyproject.toml requirements.txt | .venv/created
 	@echo "installing into .venv ..."
-	@$(PIP) --editable '.[all]'
+	@$(PIP) --editable '.[all]' $(QUIETLY)
 	@touch $@
 
 # What developing needs on top.
-.venv/dev: .venv/bin/python pyproject.toml requirements.txt
+.venv/dev: pyproject.toml requirements.txt | .venv/created
 	@echo "installing into .venv, tools for developers included ..."
-	@$(PIP) --editable '.[all,dev]'
+	@$(PIP) --editable '.[all,dev]' $(QUIETLY)
 	@touch $@ .venv/run
 
 # The same, to send jobs to SLURM.
@@ -233,7 +238,7 @@ docs: .venv-docs/ready
 
 # The environments of the optional backends, next to each other: torchvision needs another torch than .venv
 # has.
-.venv-backends/ready: .venv-backends/bin/python pyproject.toml .ci/requirements-backends.txt $(MMPOSE)
+.venv-backends/ready: pyproject.toml .ci/requirements-backends.txt $(MMPOSE) | .venv-backends/created
 	@echo "installing into .venv-backends, 6 GB ..."
 	@$(BACKENDS)/python $(PIP_INSTALL) --constraint .ci/requirements-backends.txt \
 		--editable '.[all,torchvision,dev]'
@@ -313,20 +318,29 @@ conda-environments: .venv-conda/cocon.txt .venv-conda/weights.txt
 	@touch $@
 
 # mkdocs reads the sources of the project; it need not be installed.
-.venv-docs/ready: .venv-docs/bin/python .ci/requirements-docs.txt
+.venv-docs/ready: .ci/requirements-docs.txt | .venv-docs/created
 	@$(DOCS)/python $(PIP_INSTALL) --constraint .ci/requirements-docs.txt mkdocs-material 'mkdocstrings[python]' ruff
 	@touch $@
 
-.venv-lock/ready: .venv-lock/bin/python
+.venv-lock/ready: | .venv-lock/created
 	@$(LOCK)/python $(PIP_INSTALL) uv==0.13.9
 	@touch $@
 
+# A failed attempt leaves links to its Python, which `venv` would keep.
+define CREATE_ENVIRONMENT
+$(PYTHON) -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' \
+	|| { echo "Python 3.11 to 3.14 is needed; try: make $(MAKECMDGOALS) PYTHON=python3.11"; exit 1; }; \
+rm -f $(@D)/bin/python*; \
+$(PYTHON) -m venv $(@D) || { \
+	package=$$($(PYTHON) -c 'import sys; print(f"python3.{sys.version_info.minor}-venv")'); \
+	echo "On Debian, Ubuntu and Colab, type 'sudo apt install $$package', and then this command again."; exit 1; }
+endef
+
 # The pip that comes with Python 3.11 takes five times as long to choose the packages.
-.venv/bin/python .venv-backends/bin/python .venv-docs/bin/python .venv-lock/bin/python:
-	@$(PYTHON) -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' \
-		|| { echo "Python 3.11 to 3.14 is needed; try: make $(MAKECMDGOALS) PYTHON=python3.11"; exit 1; }
-	@$(PYTHON) -m venv $(firstword $(subst /, ,$@))
-	@$@ $(PIP_INSTALL) pip==26.3.1
+.venv/created .venv-backends/created .venv-docs/created .venv-lock/created:
+	@$(@D)/bin/python -m pip --version > /dev/null 2>&1 || { $(CREATE_ENVIRONMENT); }
+	@$(@D)/bin/python $(PIP_INSTALL) pip==26.3.1 $(QUIETLY)
+	@touch $@
 
 ## clean: deletes the data and the results of the demos, and nothing else
 clean:

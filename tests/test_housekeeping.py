@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -79,6 +80,38 @@ def test_a_target_collects_every_file_that_has_its_mark(repository: Path) -> Non
         *_, line = subprocess.check_output(command, cwd=repository, text=True).splitlines()
         marked = sorted(name for name, text in sources.items() if re.search(rf"mark\.{mark}\b", text))
         assert line.split()[3:] == ["-m", mark, *marked]
+
+
+def test_make_names_a_missing_package_and_then_repeats_the_failed_step(
+    repository: Path, tmp_path: Path
+) -> None:
+    """This Python's ``venv`` fails without the file ``installed``, and leaves an interpreter without pip."""
+    for name in ("Makefile", "pyproject.toml", "requirements.txt"):
+        shutil.copy(repository / name, tmp_path)
+    python = tmp_path / "python"
+    python.write_text(
+        f"""#!/bin/sh
+        case $2 in
+            venv) mkdir -p $3/bin; ln -s $0 $3/bin/python; test -e installed && touch has_pip;;
+            pip) echo words of pip; test -e has_pip && test ! -e offline;;
+            *) exec {sys.executable} "$@";;
+        esac"""
+    )
+    python.chmod(0o755)
+
+    def make() -> tuple[int, str]:
+        command = ["make", "--no-print-directory", ".venv/run", f"PYTHON={python}"]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+        return done.returncode, done.stdout
+
+    status, said = make()
+    assert status
+    assert f"sudo apt install python3.{sys.version_info.minor}-venv" in said
+    (tmp_path / "installed").touch()
+    (tmp_path / "offline").touch()
+    assert make() == (2, "words of pip\n")
+    (tmp_path / "offline").unlink()
+    assert make() == (0, "installing into .venv ...\n")
 
 
 def test_make_help_lists_the_usual_targets(repository: Path) -> None:
