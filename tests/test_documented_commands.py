@@ -315,6 +315,26 @@ def test_settings_are_planned_as_they_stand(
         plan(project, target)
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        pytest.param(text, id=text.split()[1], marks=[pytest.mark.thorough] * ("datasets:" not in text))
+        for text, name in SETTINGS.items()
+        if name != RELEASED.name and ": cocon run videos/ " in text
+    ],
+)
+def test_settings_work_in_the_first_command_of_a_folder(text: str, tmp_path: Path) -> None:
+    for number, side in enumerate(["train"] * 4 + ["val", "test"]):
+        for colour, label in enumerate(("sit", "walk")):
+            video = tmp_path / "videos" / side / label / f"{number}{label}.mp4"
+            write_video(video, [colour] * 10, seed=2 * number + colour)
+    file, command = HEADING.match(text).groups()
+    (tmp_path / file).write_text(text)
+    program, *arguments = shlex.split(f"{command} --subjects persons --dry-run")
+    done = subprocess.run([warm.folder() / program, *arguments], cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+
+
 def test_python_is_python_and_finds_what_it_imports() -> None:
     programs = [ast.parse(text) for _, text in blocks("python")]
     assert programs

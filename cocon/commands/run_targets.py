@@ -33,13 +33,13 @@ class Targets:
             say_what_is_made(options.targets, progress)
 
 
-def configuration(snakemake: Any, options: argparse.Namespace) -> Config:
+def configuration(snakemake: Any, options: argparse.Namespace, upcoming: Sequence[str] = ()) -> Config:
     """Load the configuration as the workflow will, with ``--configfile`` and ``--config``."""
     try:
         changed = snakemake.parse_config(options.config)
     except ValueError:
         raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
-    return load_settings(files=options.configfile, changes=changed, lenient=True)
+    return load_settings(files=options.configfile, changes=changed, lenient=True, upcoming=upcoming)
 
 
 def are_partly_made(options: argparse.Namespace) -> bool:

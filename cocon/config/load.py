@@ -16,7 +16,7 @@ kept replaces all that comes before it, see :mod:`cocon.config.kept`.
 import json
 import logging
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -61,6 +61,7 @@ def load_settings(
     changes: Mapping[str, Any] | None = None,
     *,
     lenient: bool = False,
+    upcoming: Collection[str] = (),
 ) -> Config:
     """Return the configuration that the workflow would use in a folder.
 
@@ -69,6 +70,7 @@ def load_settings(
         files: further files, as for ``--configfile``.
         changes: single settings, as for ``--config``.
         lenient: see :func:`load_config`.
+        upcoming: see :func:`load_config`.
     """
     paths = [first_file(workdir), *files]
     return load_config(
@@ -76,11 +78,16 @@ def load_settings(
         overrides=merged(*map(as_snakemake_reads, paths), changes or {}),
         lenient=lenient,
         workdir=workdir,
+        upcoming=upcoming,
     )
 
 
 def load_config(
-    *paths: Path, overrides: Mapping[str, Any] | None = None, lenient: bool = False, workdir: Path = Path()
+    *paths: Path,
+    overrides: Mapping[str, Any] | None = None,
+    lenient: bool = False,
+    workdir: Path = Path(),
+    upcoming: Collection[str] = (),
 ) -> Config:
     """Read, merge and validate configuration files, after loading the plugins that they name.
 
@@ -90,6 +97,7 @@ def load_config(
         lenient: whether to set a faulty data set or ablation aside, so that it stops only the targets that
             need it (``Config.check``). Unknown keys and wrong types are errors in any case.
         workdir: the folder that the paths of plugins start from.
+        upcoming: data sets whose settings are yet to be written. Mere changes of these are left out.
 
     Raises:
         ConfigError: a file is invalid. The message lists every problem with its line.
@@ -111,6 +119,11 @@ def load_config(
             recipe: without_unread_shape(keys, {key.removeprefix(f"{recipe}.") for key in users_keys})
             for recipe, keys in recipes.items()
         }
+    if isinstance(datasets := document.get("datasets"), Mapping):
+        changed = [
+            key for key in upcoming if isinstance(datasets.get(key), Mapping) and "kind" not in datasets[key]
+        ]
+        document["datasets"] = {key: section for key, section in datasets.items() if key not in changed}
     config = validated(Config, document, name, places, lenient=lenient)
     for part in (config.results, *config.results.parents):
         if os.path.lexists(part) and not part.is_dir():

@@ -37,14 +37,15 @@ def with_settings_of_targets(
     The ``tables`` of the command line become the one table of the ``choices``.
     """
     base_file = first_file()
-
+    of_folders = map(stored_settings, filter(names_folder, options.targets))
+    upcoming = [path.stem for path in of_folders if not path.is_file()]
     try:
-        config = configuration(snakemake, options)
+        config = configuration(snakemake, options, upcoming)
     except ConfigError:  # the user's settings may only change keys of a data set that a folder's own describe
         if not (stored := [path for path in map(stored_settings, options.targets) if path.is_file()]):
             raise
         options.configfile = [*stored, *options.configfile]
-        config = configuration(snakemake, options)
+        config = configuration(snakemake, options, upcoming)
     if tables:
         table = one_table(tables, options.targets, choices, config, [base_file, *options.configfile])
         choices = replace(choices, table=table)
@@ -70,11 +71,11 @@ def with_settings_of_targets(
                 *settings_files,
                 *(file for file in options.configfile if file not in stored),
             ]
-            config = configuration(snakemake, options)
+            config = configuration(snakemake, options, upcoming)
     options.targets = targets
     if overrides := _differing_choices(config, targets, choices):
         options.config = [*(options.config or ()), f"datasets={json.dumps(overrides)}"]
-        config = configuration(snakemake, options)
+        config = configuration(snakemake, options, upcoming)
     return config
 
 
