@@ -19,7 +19,13 @@ nav:
       - Train on clips: own_videos.md
       - Train on recordings: own_recordings.md
       - Sensors and tracks: own_signals.md
-      - Use a model: predict.md
+      - Label your videos: labelling.md
+      - Read and improve a result: improve.md
+  - Your model:
+      - Label new clips: predict.md
+      - Draw a timeline: timelines.md
+      - Cameras: cameras.md
+      - Search and embed: search.md
       - Deploy a model: deploy.md
   - Research:
       - Reproduce the paper: reproduce_paper.md
@@ -35,6 +41,7 @@ nav:
       - The method: method.md
       - Views: views.md
       - Evaluation: evaluation.md
+      - Recordings: segmentation.md
       - Results: results.md
       - Limits: limits.md
   - Reference:

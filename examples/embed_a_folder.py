@@ -2,7 +2,7 @@
 
     python examples/embed_a_folder.py clips results/mine/export/cmc_sync embeddings.npz
 
-The second argument is an exported encoder (docs/predict.md); the third ends in .npz or .csv.
+The second argument is an exported encoder (docs/search.md); the third ends in .npz or .csv.
 """
 
 import csv

@@ -1,4 +1,4 @@
-"""examples/embed_a_folder.py, run as a user would; docs/predict.md shows it."""
+"""examples/embed_a_folder.py, run as a user would; docs/search.md shows it."""
 
 import csv
 import subprocess
