@@ -86,11 +86,9 @@ class Labeller:
         stride = stride_of(max(self.typical_frames, _FEWEST_FRAMES), clip)
         return clip.model_copy(update={"stride": stride})
 
-    def predict(
-        self, videos: Sequence[Video], *, keep_blank: bool = False
-    ) -> Iterator[tuple[Windows, np.ndarray]]:
-        """Yield every video with its class probabilities, (C,), none if it is unreadable or blank."""
-        for video in self.features.of_videos(videos, self.views, keep_blank=keep_blank):
+    def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
+        """Yield every video with its class probabilities, (C,); (0,) if it is unreadable or blank."""
+        for video in self.features.of_videos(videos, self.views):
             yield self._classified(video)
 
     def predict_chunks(

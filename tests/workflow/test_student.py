@@ -73,7 +73,7 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
         np.testing.assert_allclose(model.embed(np.array(frames), rate=25), of_file[1], atol=1e-3)
         assert list(model.watch(video))[-1].label == "right"
         (of_covered_lens,) = model.annotate(np.zeros_like(frames), rate=25)
-        assert "far less contrast" in of_covered_lens.reason
+        assert (of_covered_lens.label, of_covered_lens.reason) == (None, "the picture is blank")
         with pytest.raises(ConfigError, match="must be RGB as uint8"):
             model.predict(np.array(frames) / 255, rate=25)
 

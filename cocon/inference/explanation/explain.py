@@ -153,8 +153,10 @@ def predict_copies(
         with as_files(batch, clip.fps, keep_frames=predictor.takes_frames) as (given, _):
             if predictor.other_inputs:
                 given = [replace(video, id=copy.id, location=copy.location) for copy in given]
-            for windows, p_C in predictor.labeller.predict(given, keep_blank=True):  # a cover may hide all
-                rows.append(p_C if windows.usable else np.full(len(predictor.classes), np.nan))
+            # A cover may hide all that there is to see.
+            for windows in predictor.features.of_videos(given, predictor.labeller.views, keep_blank=True):
+                p_1C = predictor.labeller.probabilities(windows.mean()) if windows.usable else None
+                rows.append(np.full(len(predictor.classes), np.nan) if p_1C is None else p_1C[0])
     return np.array(rows, float)
 
 
