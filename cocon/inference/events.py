@@ -331,7 +331,7 @@ class EventSegmenter:
                     differences = self.features.reference.about_pictures(shards, chunk.id)
                     if len(blank_B2):
                         arrays[_BLANK_TIME] = blank_B2
-                        differences.append(PARTLY_BLANK)
+                        differences = [PARTLY_BLANK]  # the others may describe the blank frames
                     yield EncodedChunk(arrays, joined_clauses(status.reason, *differences))
 
     @without_numba()

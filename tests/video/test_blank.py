@@ -11,8 +11,11 @@ SHAPE = (360, 640, 3)
 
 @pytest.mark.parametrize("colour", [(0, 0, 0), (16, 16, 16), (0, 0, 200), (255, 255, 255)])
 @pytest.mark.parametrize("noise", [0, 2])
-def test_any_single_colour_is_blank(colour: tuple[int, int, int], noise: float) -> None:
-    frame_HW3 = np.random.default_rng(0).normal(colour, noise, SHAPE)
+@pytest.mark.parametrize("shape", [SHAPE, (64, 64, 3)])
+def test_any_single_colour_is_blank(
+    colour: tuple[int, int, int], noise: float, shape: tuple[int, ...]
+) -> None:
+    frame_HW3 = np.random.default_rng(0).normal(colour, noise, shape)
     assert is_blank_frame(frame_HW3.round().clip(0, 255).astype(np.uint8))
 
 

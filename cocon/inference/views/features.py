@@ -23,7 +23,7 @@ from cocon.export.embeddings import video_status
 from cocon.features.clips.selection import stored_views
 from cocon.inference.saved_model.networks import NETWORKS, check_runnable, fetch_networks, place_of
 from cocon.inference.saved_model.onnx_files import Encodes
-from cocon.inference.views.blank import blank_time, extracted_blank_time
+from cocon.inference.views.blank import BLANK, blank_time, extracted_blank_time
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.given_frames import GivenFrames, stored_pictures
 from cocon.inference.views.observed import ObservedModel, about_file
@@ -512,7 +512,9 @@ def _second_video(video: Video, origin: str) -> Video:
 
 
 def _with_doubts(windows: Windows, doubts: Sequence[str]) -> Windows:
-    return replace(windows, reason=joined_clauses(windows.reason, *doubts)) if windows.usable else windows
+    if BLANK in windows.reason:  # they may describe the frames that are left out
+        return windows
+    return replace(windows, reason=joined_clauses(windows.reason, *doubts))
 
 
 @contextlib.contextmanager
