@@ -106,13 +106,13 @@ def test_frames_that_need_no_file_lose_their_blank_time_too(monkeypatch: pytest.
 def test_a_model_of_recordings_keeps_its_bouts_around_blank_time(tmp_path: Path) -> None:
     project = unpacked("0.9.0", tmp_path)
     frames_THWC = frames_of(project / "rec/arena_1.mp4", 5)
-    frames_THWC[55:60] = 0
+    frames_THWC[45:50] = 0
     frames_THWC[140:] = 0
     save(tmp_path / "new.mp4", frames_THWC, 5)
     with cocon.load(project / "results/rec/model", "cpu") as loaded:
         results = loaded.annotate(tmp_path / "new.mp4", timeline=True)
     freezing = [segment[:2] for segment in results[0].segments if segment.label == "freeze"]
-    assert (freezing[0][1], freezing[1][0]) == pytest.approx((11, 12)), "it freezes from 9 to 15 s"
+    assert freezing[0] == pytest.approx((10, 15.2), abs=0.15), "it freezes from 9.2 s on"
     assert results.summary()[0]["observed_duration"] == pytest.approx(27)
     with Model(project / "results/rec") as model:
         (result,) = WindowLabeller(Predictor.of_model(model, timeline=True))(window_of(frames_THWC[-75:], 5))

@@ -75,7 +75,7 @@ def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch
         segmenter = EventSegmenter(None, classes, StepClassifier.from_arrays(models[file].arrays()))
         with SpooledRecording(segmenter.classifier) as recording:
             recording.append(segmenter._chunk(chunk))
-            scores = segmenter._scores(recording)
+            scores = segmenter._scores(recording, blank_B2=np.zeros((0, 2)))
         result = Result("z", path, over_time=scores).decoded()
         figures = timeline_metrics.timeline_metrics({path: tested}, [result], classes).model
         assert class_tables(figures) == class_tables(reported.figures)
