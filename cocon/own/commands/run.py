@@ -49,8 +49,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--recipe",
         metavar="NAME",
-        help="for a new project: small, observed, recordings or recordings_cropped (default: by the "
-        "data); large, for a thousand clips or more on a GPU; r18_128, the paper's",
+        help="for a new project: small, observed, recordings or signals (default: by the data); "
+        "recordings_cropped; large, for a thousand clips or more on a GPU; r18_128, the paper's",
     )
     about = "for a new project: what it shows (default: detected)"
     parser.add_argument("--subjects", choices=("persons", "other"), help=about)
