@@ -261,7 +261,7 @@ class EventSegmenter:
             yield from about_absence(name, absent_T, step, self.classifier.consequences.get(name, ""))
 
     def _scores(self, recording: SpooledRecording, blank_B2: np.ndarray) -> StepScores | None:
-        sections = []
+        sections: list[TrackScores] = []
         for section in recording.scores():  # a track bridges short gaps
             sections += map(section.part, visible_steps(blank_B2, section.times_T, self.classifier.step))
         if not sections:

@@ -191,9 +191,8 @@ class Predictor:
                 yield self.labelled(video, windows, p_C)
             return
         for video, (scores, reason) in zip(videos, self.scorer.scores(videos), strict=True):
-            if scores and reason:
-                scores = _with_coverage(video, scores, reason)
-            yield self._with_timeline(video, scores, reason)
+            checked = _with_coverage(video, scores, reason) if scores and reason else scores
+            yield self._with_timeline(video, checked, reason)
 
     def labelled(self, video: Video, windows: Windows, p_C: np.ndarray) -> Result:
         """Return the result of a whole video, given what the scorer's ``predict`` has yielded for it."""

@@ -17,7 +17,7 @@ _SHORTEST = 0.5
 
 def blank_time(is_blank_F: Sequence[bool], times: np.ndarray) -> np.ndarray:
     """Return the starts and ends of a video's blank stretches, (B, 2), given its F + 1 times in seconds."""
-    blank_B2 = times[runs_of(np.array(is_blank_F))]
+    blank_B2: np.ndarray = times[runs_of(np.array(is_blank_F))]
     return blank_B2 if all(is_blank_F) else blank_B2[np.diff(blank_B2)[:, 0] > _SHORTEST - 1e-3]
 
 
