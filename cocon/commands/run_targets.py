@@ -49,13 +49,13 @@ class Targets:
             say(f"\n{text}")
 
 
-def configuration(snakemake: Any, options: argparse.Namespace) -> Config:
+def configuration(snakemake: Any, options: argparse.Namespace, upcoming: Sequence[str] = ()) -> Config:
     """Load the configuration as the workflow will, with ``--configfile`` and ``--config``."""
     try:
         changed = snakemake.parse_config(options.config)
     except ValueError:
         raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
-    return load_settings(files=options.configfile, changes=changed, lenient=True)
+    return load_settings(files=options.configfile, changes=changed, lenient=True, upcoming=upcoming)
 
 
 def data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:

@@ -87,7 +87,7 @@ class Labeller:
         return clip.model_copy(update={"stride": stride})
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
-        """Yield every video with its class probabilities, (C,), which are empty if it cannot be read."""
+        """Yield every video with its class probabilities, (C,); (0,) if it is unreadable or blank."""
         for video in self.features.of_videos(videos, self.views):
             yield self._classified(video)
 
