@@ -125,6 +125,7 @@ class Setting(Section):
     converted: tuple[str, ...] = Field((), description="sentences on videos that are not the published files")
     source: dict[str, Any] = Field({}, description="the keys that name the pretraining's recipe and videos")
     framed_by: str = Field("", description="the view that places the crops of all views; empty: none does")
+    inner_stages: bool = Field(False, description="whether features include the inner stages of the encoders")
     is_part: bool = Field(False, description="whether only some chosen classes were tested")
     other_classes: int = Field(
         0, description="number of the tested classes if they are not the published ones; otherwise 0"

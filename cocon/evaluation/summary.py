@@ -51,6 +51,8 @@ _IF_ANY = (
     "comparisons",
     "gains",
 )
+#: What sets the figures of ``clip.pooling: inner`` apart, without its article.
+INNER_STAGES = "features include the encoders' inner stages; other papers probe the last stage alone."
 
 
 @dataclass(frozen=True)
@@ -198,6 +200,8 @@ class Summary:
         """Sentences on what the models were trained on and what they need, and on seen test videos."""
         views = ordered("view", (row.task.view for row in self.results if is_published(row.task.view)))
         sentences = [published_model(view).trained_on for view in views]
+        if self.setting and self.setting.inner_stages:
+            sentences.append(f"The {INNER_STAGES}")
         sentences += [self.framing_note, self.trunk_note, self.seen_note]
         return list(filter(None, sentences))
 

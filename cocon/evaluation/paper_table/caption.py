@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from cocon.config.schema import Clip
 from cocon.evaluation.accuracy_table import grouped, named_splits, span
 from cocon.evaluation.paper_table.figures import Figure, Origin, as_title, title_of_protocol
-from cocon.evaluation.summary import seen_sentence
+from cocon.evaluation.summary import INNER_STAGES, seen_sentence
 
 
 def setting_of(figures: Sequence[Figure]) -> str:
@@ -66,9 +66,11 @@ def _limits(figure: Figure, has_recipes: bool) -> Iterator[str]:
         yield f"{figure.method.title} was trained elsewhere, maybe on the test videos."
     clip = ablation.settings.get("recipes", {}).get(keys.get("recipe"), {}).get("clip", {})
     followed = ablation.setting.get("framed_by") or Clip(framing=clip.get("framing", "centre")).follows
+    subject = f"With the recipe {as_title(origin.recipe)}, the" if has_recipes else "The"
     if followed and "clip.framing" not in origin.section.get("sweep", {}):
-        subject = f"With the recipe {as_title(origin.recipe)}, the" if has_recipes else "The"
         yield f"{subject} crops of all views follow the view {followed}."
+    if ablation.setting.get("inner_stages") and "clip.pooling" not in origin.section.get("sweep", {}):
+        yield f"{subject} {INNER_STAGES}"
     yield from ablation.setting.get("converted", ())
     if figure.method.labels in ablation.fewer_labels:
         yield "Where classes have fewer videos than labels were asked for, brackets give their true numbers."

@@ -53,7 +53,7 @@ def _use_of_model(config: Config, name: str) -> Iterator[str]:
     elif config.datasets[name].form == CLIPS:
         yield f"Next, label new clips: cocon predict NEW_FOLDER{views} --model {model}"
     else:
-        yield f"Next, draw new timelines: cocon predict NEW_FOLDER{views} --model {model} --timeline"
+        yield f"Next, draw new timelines: cocon predict NEW_FOLDER --timeline{views} --model {model}"
     yield from guide_for(config, name).what_to_label()
 
 

@@ -170,7 +170,11 @@ def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], *
 def whole_setting(project: Project, dataset: str) -> dict[str, Any]:
     """Return the ``--setting`` of a data set's tables, with all that sets it apart from published figures."""
     setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
-    setting["framed_by"] = project.config.recipe_of(dataset).clip.follows
+    recipe = project.config.recipe_of(dataset)
+    setting["framed_by"] = recipe.clip.follows
+    views = project.config.views_of(dataset).encoded
+    if any(recipe.network.of(view).inner_features(recipe.clip.pooling) for view in views):
+        setting["inner_stages"] = True
     source = project.config.datasets[project.config.trained_on(dataset)]
     setting["source"] = chosen_keys(source, {"recipe", "classes", "based_on"})
     if not project.config.datasets[dataset].published:
