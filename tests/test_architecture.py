@@ -45,7 +45,7 @@ ALLOWED_BY_EXTRACTORS = {
 
 #: The layers of the four parts, the lowest first. An import leads to the same package or to a lower layer.
 PIPELINE = (
-    "errors",
+    "errors grouping",
     "registry system",
     "installation versions video",
     "files text",

@@ -33,7 +33,6 @@ from cocon.evaluation.ablation import (
 )
 from cocon.evaluation.ablation_tables import format_ablation
 from cocon.evaluation.ablation_trainings import curves_of, trainings_in, warnings_of
-from cocon.evaluation.accuracy_table import grouped
 from cocon.evaluation.paper import Setting
 from cocon.evaluation.paper_table.figures import Origin
 from cocon.evaluation.paper_table.layout import Wishes
@@ -41,6 +40,7 @@ from cocon.evaluation.sweep import VariantFiles, gather_sweep
 from cocon.evaluation.training_notes import notes_of_checkpoints
 from cocon.files import output_file
 from cocon.files.checked import parse_object
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import PRETRAININGS
 from cocon.text.brace_paths import expanded
 from cocon.text.terminal import say

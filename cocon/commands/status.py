@@ -11,9 +11,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from cocon.errors import ConfigError
-from cocon.evaluation.accuracy_table import grouped, position, terminal_width, wrapped
+from cocon.evaluation.accuracy_table import position, terminal_width, wrapped
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.text_table import format_tables
+from cocon.grouping import grouped
 from cocon.text.terminal import aligned, duration, roughly, say
 from cocon.text.words import listed
 from cocon.workflow.watch.job_logs import names_error

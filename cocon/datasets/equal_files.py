@@ -5,13 +5,14 @@ Videos that only look the same are a matter of the audit, see :mod:`cocon.datase
 """
 
 import logging
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from cocon.datasets.identity import fingerprint_of
 from cocon.datasets.label_sets import NONE, cell_of, labels_in
 from cocon.datasets.manifest import TEST, TRAIN, Facts, Video, glance
+from cocon.grouping import grouped
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
 from cocon.video import Footage
@@ -133,10 +134,7 @@ def _used(manifest: Sequence[Video]) -> list[Video]:
 
 
 def _by_original(videos: Iterable[Video]) -> dict[str, list[Video]]:
-    copies = defaultdict(list)
-    for video in videos:
-        copies[original_of(video)].append(video)
-    return copies
+    return grouped(videos, original_of)
 
 
 def _contradicted(manifest: Sequence[Video]) -> dict[str, list[Video]]:

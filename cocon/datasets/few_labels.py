@@ -4,7 +4,7 @@ A draw depends only on the seed, the split and its labelled training videos. So 
 protocols learn from the same videos, and a larger draw contains every smaller one.
 """
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -12,6 +12,7 @@ from cocon.config.label_amounts import ALL
 from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.splits import sorted_by_hash
+from cocon.grouping import grouped
 
 
 def with_labels(videos: Sequence[Video], name: str, labels: str, seed: int) -> tuple[list[Video], Split]:
@@ -34,9 +35,7 @@ def with_labels(videos: Sequence[Video], name: str, labels: str, seed: int) -> t
     split = labelled_split(videos, name)
     if labels == ALL:
         return list(videos), split
-    by_class = defaultdict(list)
-    for video in sorted_by_hash(split.train, f"labels:{seed}:{name}"):
-        by_class[split.train[video]].append(video)
+    by_class = grouped(sorted_by_hash(split.train, f"labels:{seed}:{name}"), lambda video: split.train[video])
     drawn = {video for members in by_class.values() for video in members[: _count(labels, len(members))]}
     rows = []
     for row in videos:

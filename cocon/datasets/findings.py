@@ -5,7 +5,7 @@ import logging
 import math
 import os
 import unicodedata
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
@@ -28,6 +28,7 @@ from cocon.datasets.splits import evaluated_splits, pretraining_splits, pretrain
 from cocon.datasets.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.files.videos import exists, is_elsewhere, left_out_in_words, videos_below
+from cocon.grouping import grouped
 from cocon.registry.forms import CLIPS
 from cocon.shards.ranges import chunk_of
 from cocon.text.words import listed, look_alike
@@ -448,9 +449,7 @@ def _several_names(duplicates: Sequence[Sequence[Video]], multi_label: bool) -> 
 def _stray_files(videos: Sequence[Video], folder: Path, settings: Any) -> Iterator[Finding]:
     """Report files in the folder of another class, and files that no list names."""
     unused_names = _files_of_other_classes(settings)
-    by_name: dict[str, list[Video]] = defaultdict(list)
-    for video in videos:
-        by_name[video.path.name].append(video)
+    by_name = grouped(videos, lambda video: video.path.name)
     labels = set(map(_normalised_label, _labels_of(settings, videos)))
     real_path = cache(os.path.realpath)
 
@@ -525,10 +524,7 @@ def _same_files(videos: Sequence[Video]) -> list[list[Video]]:
 
 def _groups_with_same_key(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:
     """Group items by a key, and return the groups of two or more. Items with an empty key are ignored."""
-    groups = defaultdict(list)
-    for item in items:
-        groups[key(item)].append(item)
-    return [group for value, group in groups.items() if value and len(group) > 1]
+    return [group for value, group in grouped(items, key).items() if value and len(group) > 1]
 
 
 def _inodes(videos: Sequence[Video]) -> Iterator[tuple[Video, int | None]]:

@@ -10,7 +10,6 @@ The model remembers the words for media that its training has learned.
 
 import os
 import re
-from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
@@ -31,6 +30,7 @@ from cocon.datasets.partner_names import (
     words_of,
 )
 from cocon.errors import DatasetError
+from cocon.grouping import grouped, lists_by_key
 from cocon.signals.finding import recording_name
 from cocon.text.words import listed, look_alike
 
@@ -189,9 +189,7 @@ def _is_named_after(file: _Entry, view: str) -> bool:
 
 def _foreign_words(files: Iterable[_Entry], view: str) -> Words:
     """Return the words of the files that lie beside one of the same take with the view's name."""
-    by_take = defaultdict(list)
-    for file in files:
-        by_take[file.take, file.folders].append(file)
+    by_take = grouped(files, lambda file: (file.take, file.folders))
     foreign = set[str]()
     for siblings in by_take.values():
         if named := [file.words for file in siblings if _is_named_after(file, view)]:
@@ -205,13 +203,11 @@ def _possible_owners(videos: Sequence[_Entry], files: Sequence[_Entry]) -> _Owne
     file_folders = {folder for file in files for folder in file.all_folders}
     subfolders = {folder for entry in (*videos, *files) for folder in entry.folders}
     telling = frozenset(video_folders & file_folders & subfolders)
-    by_key = defaultdict(list)
-    for video in videos:
-        by_key[video.take, telling & video.all_folders].append(video)
+    by_key = grouped(videos, lambda video: (video.take, telling & video.all_folders))
     kinds = _by_kind(tuple(video_folders)).keys() & _by_kind(tuple(file_folders)).keys()
     owners = {}
     for file in files:
-        candidates = by_key[file.take, telling & file.all_folders]
+        candidates = by_key.get((file.take, telling & file.all_folders), [])
         owners[file] = [video for video in candidates if _count_alike(video, file)]
         if len(owners[file]) < len(candidates):  # run2/0.csv, which misses run1/0.mp4, is not walk1/0.mp4's
             own_kinds = kinds.intersection(_by_kind(file.folders))
@@ -227,7 +223,7 @@ def _count_alike(video: _Entry, file: _Entry) -> bool:
     """Return whether numbered folders agree, unlike ``day1`` and ``day2``, or ``1/2`` and ``2/1``."""
     of_video = _by_kind((video.root, *video.folders))
     for kind, of_file in _by_kind(file.folders).items():
-        fewer, more = sorted([of_file, of_video[kind]], key=len)
+        fewer, more = sorted([of_file, of_video.get(kind, [])], key=len)
         remaining = iter(more)
         if not all(folder in remaining for folder in fewer):  # each is looked for after the one before
             return False
@@ -235,10 +231,7 @@ def _count_alike(video: _Entry, file: _Entry) -> bool:
 
 
 def _by_kind(folders: Words) -> dict[str, list[str]]:
-    by_kind = defaultdict(list)
-    for folder in folders:
-        by_kind[re.sub(r"\d+", "0", folder)].append(folder)
-    return by_kind
+    return grouped(folders, lambda folder: re.sub(r"\d+", "0", folder))
 
 
 def _has_other_folder(entry: _Entry, partner: _Entry) -> bool:
@@ -261,10 +254,7 @@ def _have_own_folders(owners: _Owners) -> bool:
 
 def _best_pairs(owners: _Owners, view: str) -> dict[Path, Path]:
     """Offer each file to the videos that it fits best, and let each video take the best of its offers."""
-    offers = defaultdict(list)
-    for file, videos in owners.items():
-        for video in _best_videos(file, videos):
-            offers[video].append(file)
+    offers = lists_by_key((video, file) for file in owners for video in _best_videos(file, owners[file]))
     return {video.path: _best_file(video, files, view).path for video, files in offers.items()}
 
 

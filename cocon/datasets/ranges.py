@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
+from cocon.grouping import grouped
 
 #: An end that was rounded to whole seconds may lie this many seconds after the last frame.
 _ROUNDING = 0.5
@@ -66,10 +67,7 @@ def _duration(path: Path) -> float:
 
 def by_file(videos: Iterable[Video]) -> dict[str, list[Video]]:
     """Group videos by the path of their file."""
-    groups: dict[str, list[Video]] = {}
-    for video in videos:
-        groups.setdefault(str(video.location), []).append(video)
-    return groups
+    return grouped(videos, lambda video: str(video.location))
 
 
 def overlapping(videos: Iterable[Video], others: Iterable[Video]) -> Iterator[tuple[Video, Video]]:

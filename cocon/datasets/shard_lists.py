@@ -18,6 +18,7 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.datasets.precomputed import with_precomputed
 from cocon.files.videos import is_elsewhere
+from cocon.grouping import grouped
 
 
 def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards: Iterable[int]) -> None:
@@ -32,15 +33,14 @@ def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards
     if isinstance(settings, FolderDataset) and is_elsewhere(settings.videos):
         remove_shard_lists(results)  # only the notes of all videos can stand in for their folder
         return
-    videos_by_shard = defaultdict(list)
-    for video in with_precomputed(listing.stored, settings.precomputed):
-        videos_by_shard[video.shard(settings.shards)].append(video)
+    stored = with_precomputed(listing.stored, settings.precomputed)
+    videos_by_shard = grouped(stored, lambda video: video.shard(settings.shards))
     notes_by_id: dict[str, dict[str, VideoNote]] = defaultdict(dict)
     for key, note in read_notes(results).videos.items():
         notes_by_id[key.partition(":")[2]][key] = note
 
     for shard in shards:
-        videos = videos_by_shard[shard]
+        videos = videos_by_shard.get(shard, [])
         folder = folder_of_shard(results, shard)
         write_manifest(_table(folder, ""), videos)
         for camera in listing.second_videos:

@@ -4,7 +4,7 @@ Throughout, ``settings`` is a data set's section of the configuration, and ``vid
 """
 
 import hashlib
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
@@ -12,6 +12,7 @@ from typing import Any
 from cocon.config.schema import ALL, COMMON, EACH
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, splits_of, videos_of
 from cocon.errors import DatasetError
+from cocon.grouping import lists_by_key
 
 #: A pseudo-split of the videos that are used in any split.
 ANY = "any"
@@ -160,9 +161,7 @@ def folds_of(rows: Sequence[tuple[str, str]], folds: int | str) -> dict[str, str
     Raises:
         DatasetError: there are too few groups, or too many folds.
     """
-    class_counts: dict[str, Counter[str]] = defaultdict(Counter)
-    for group, label in rows:
-        class_counts[group][label] += 1
+    class_counts = {group: Counter(labels) for group, labels in lists_by_key(rows).items()}
     groups = len(class_counts)
     count = groups if folds == LEAVE_ONE_GROUP_OUT else int(folds)
     if groups < max(count, 2):

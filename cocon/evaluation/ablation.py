@@ -17,7 +17,7 @@ import numpy as np
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
 from cocon.evaluation.ablation_trainings import TrainingCurve
-from cocon.evaluation.accuracy_table import grouped, rank, what_is_tested
+from cocon.evaluation.accuracy_table import rank, what_is_tested
 from cocon.evaluation.gate import Gate
 from cocon.evaluation.intervals import Hits, Sample, accuracy_interval, too_few_groups
 from cocon.evaluation.linear import FrameSize
@@ -27,6 +27,7 @@ from cocon.evaluation.scores import groups_of, hits_in
 from cocon.evaluation.summary import read_results
 from cocon.files import fingerprint, write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
+from cocon.grouping import grouped
 
 log = logging.getLogger(__name__)
 

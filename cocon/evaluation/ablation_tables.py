@@ -13,12 +13,13 @@ from cocon.evaluation.ablation import (
     AblationResult,
     references_in,
 )
-from cocon.evaluation.accuracy_table import grouped, heading, listed_splits, ordered, span, what_is_tested
+from cocon.evaluation.accuracy_table import heading, listed_splits, ordered, span, what_is_tested
 from cocon.evaluation.gate import Gate
 from cocon.evaluation.paired import PairedDifference
 from cocon.evaluation.paper import CONVENTION
 from cocon.evaluation.summary import seen_sentence
 from cocon.evaluation.text_table import as_text, behind
+from cocon.grouping import grouped
 from cocon.text.result_table import ABSENT, Entry, Row, Table
 from cocon.training.class_similarity import NEAREST
 

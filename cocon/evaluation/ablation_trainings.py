@@ -8,8 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import mean, stdev
 
-from cocon.evaluation.accuracy_table import grouped, rank
+from cocon.evaluation.accuracy_table import rank
 from cocon.evaluation.training_notes import notes_of_training, read_lines
+from cocon.grouping import grouped, lists_by_key
 from cocon.registry.pretrainings import STAGE1, TERMS
 from cocon.text.words import counted, listed
 
@@ -78,10 +79,7 @@ def curves_of(trainings: Mapping[str, Sequence[Path]]) -> list[TrainingCurve]:
     """Return the mean curves of the trainings that :func:`trainings_in` has found."""
     curves = []
     for name, logs in trainings.items():
-        runs: dict[tuple[str, str], list[_Points]] = defaultdict(list)
-        for log in logs:
-            for line, points in _lines_in(log).items():
-                runs[line].append(points)
+        runs = lists_by_key(line for log in logs for line in _lines_in(log).items())
         for measure, view in sorted(runs, key=lambda line: rank("view", line[1]) if line[1] else (-1, "")):
             curves.append(mean_curve(name, measure, view, runs[measure, view]))
     return [curve for curve in curves if curve.steps]

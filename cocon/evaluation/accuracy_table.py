@@ -5,12 +5,12 @@ Views are grouped by their origin, so that the figure of a pretrained model is n
 
 import shutil
 import textwrap
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from statistics import mean
-from typing import TypeVar
 
 from cocon.datasets.manifest import in_order
 from cocon.evaluation.metrics import Result, deviation, ranks_of
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import PRETRAININGS, RANDOM
 from cocon.registry.protocols import PROTOCOLS, SEGMENTATION
 from cocon.registry.views import (
@@ -28,9 +28,6 @@ from cocon.registry.views import (
 )
 from cocon.text.terminal import aligned as in_columns
 from cocon.text.words import counted
-
-T = TypeVar("T")
-KeyT = TypeVar("KeyT")
 
 COLUMNS = 100  # the width of text in a file, and the greatest width of prose
 #: What follows the pictures in a table. A view that is not listed takes the position of its kind of features.
@@ -191,14 +188,6 @@ def is_ours(view: str) -> bool:
 def _has_frozen_views(view: str) -> bool:
     """Return whether this is a frozen view, or an ensemble that exists only beside frozen views."""
     return view_named(view).is_frozen or view in (ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED)
-
-
-def grouped(items: Iterable[T], key: Callable[[T], KeyT]) -> dict[KeyT, list[T]]:
-    """Group items by a key, keeping the order of both."""
-    groups: dict[KeyT, list[T]] = {}
-    for item in items:
-        groups.setdefault(key(item), []).append(item)
-    return groups
 
 
 def span(counts: Sequence[int]) -> str:

@@ -6,11 +6,12 @@ from dataclasses import dataclass, field, replace
 from statistics import mean
 
 from cocon.errors import DatasetError
-from cocon.evaluation.accuracy_table import AccuracyTable, grouped, heading
+from cocon.evaluation.accuracy_table import AccuracyTable, heading
 from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paired import PairedDifference, compare
 from cocon.evaluation.pretraining_gain import hits_of_rows
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import CPC
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, PHOTOGRAPH

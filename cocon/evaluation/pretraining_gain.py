@@ -2,13 +2,14 @@
 
 from collections.abc import Mapping, Sequence
 
-from cocon.evaluation.accuracy_table import AccuracyTable, grouped
+from cocon.evaluation.accuracy_table import AccuracyTable
 from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.intervals import Hits
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paired import PairedDifference, compare, hits_of
 from cocon.evaluation.scores import hits_in
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import ENSEMBLE, PHOTOGRAPH
 from cocon.text.words import per_cent

@@ -16,6 +16,7 @@ from cocon.evaluation.audit import ADVICE_ON_PROPERTIES, ADVICE_ON_SOURCES
 from cocon.evaluation.duplicates import spaced_frames
 from cocon.evaluation.file_properties import FileProperties
 from cocon.evaluation.sources import background_of, cameras_of, sources_of_one_class
+from cocon.grouping import grouped
 from cocon.registry.views import PHOTOGRAPH, view_named
 from cocon.shards import ShardSet
 from cocon.text.terminal import printable
@@ -69,9 +70,8 @@ def find_shortcuts(shards: ShardSet, videos: Sequence[Video], split: Split) -> l
 def _sampled_labels(shards: ShardSet, split: Split) -> dict[str, str]:
     """Return the classes of the clips that have frames, or of a sample that keeps those of rare classes."""
     numbers = {**split.train, **split.test}
-    clips_by_class = defaultdict(list)
-    for clip in sorted_by_hash(list(filter(shards.has, numbers)), "shortcuts"):
-        clips_by_class[split.classes[numbers[clip]]].append(clip)
+    stored = sorted_by_hash(list(filter(shards.has, numbers)), "shortcuts")
+    clips_by_class = grouped(stored, lambda clip: split.classes[numbers[clip]])
     most = _MOST_CLIPS // len(split.classes) if len(numbers) > _MOST_CLIPS else _MOST_CLIPS
     return {clip: label for label, clips in clips_by_class.items() for clip in clips[:most]}
 
@@ -140,9 +140,7 @@ def _sources(
 
 
 def _about_properties(telling: Mapping[str, Sequence[str]]) -> str:
-    names_by_classes = defaultdict(list)
-    for name, classes in telling.items():
-        names_by_classes[listed(classes, 3)].append(name)
+    names_by_classes = grouped(telling, lambda name: listed(telling[name], 3))
     findings = "; ".join(
         f"the {' or the '.join(names)} alone gives away {classes}"
         for classes, names in names_by_classes.items()

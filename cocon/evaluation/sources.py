@@ -4,11 +4,13 @@ A classifier then learns to answer that class for whatever this camera shows.
 """
 
 import math
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
 
 import cv2
 import numpy as np
+
+from cocon.grouping import grouped
 
 #: Backgrounds are compared at this width and height (px), without the light that varies over so many px.
 _SIZE = (32, 24)
@@ -54,9 +56,7 @@ def sources_of_one_class(sources: Mapping[str, Hashable], labels: Mapping[str, s
         sources: the source of each clip, by id.
         labels: the class of each of these clips.
     """
-    clips_by_source = defaultdict(list)
-    for clip, source in sources.items():
-        clips_by_source[source].append(clip)
+    clips_by_source = grouped(sources, lambda clip: sources[clip])
     of_one_class = [clips for clips in clips_by_source.values() if len({labels[clip] for clip in clips}) == 1]
     in_mixed_sources = len(sources) - sum(map(len, of_one_class))
     in_small_sources = sum(len(clips) for clips in of_one_class if len(clips) < _FEWEST_CLIPS)

@@ -11,7 +11,7 @@ import numpy as np
 from cocon.datasets.manifest import in_order
 from cocon.datasets.registry import SOURCES, source
 from cocon.errors import DatasetError
-from cocon.evaluation.accuracy_table import grouped, is_published, named_splits, ordered, position
+from cocon.evaluation.accuracy_table import is_published, named_splits, ordered, position
 from cocon.evaluation.audit import Duplicates, without_advice
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_warnings
@@ -26,6 +26,7 @@ from cocon.evaluation.pretraining_gain import Gains, gain_sentence
 from cocon.evaluation.scores import groups_of, hits_in
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
+from cocon.grouping import grouped
 from cocon.migrations.evaluations import upgraded_summary
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.pretrainings import RANDOM

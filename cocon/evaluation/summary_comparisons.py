@@ -5,13 +5,13 @@ from dataclasses import replace
 from pathlib import Path
 
 from cocon.datasets.manifest import TEST, Video
-from cocon.evaluation.accuracy_table import grouped
 from cocon.evaluation.comparison import Encoders, compare_encoders
 from cocon.evaluation.gate import ScoreFile
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.relations import agreement_on_classes
 from cocon.evaluation.summary import Summary, read_summary
 from cocon.features.clips.table import read_features
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import CPC, RANDOM, STAGE1, main_of
 from cocon.registry.views import view_named
 

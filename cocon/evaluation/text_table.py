@@ -7,7 +7,6 @@ from cocon.evaluation.accuracy_table import (
     Accuracy,
     AccuracyTable,
     column_title,
-    grouped,
     heading,
     in_blocks,
     listed_splits,
@@ -18,6 +17,7 @@ from cocon.evaluation.accuracy_table import (
     wrapped,
 )
 from cocon.evaluation.metrics import Result
+from cocon.grouping import grouped
 from cocon.text.result_table import ABSENT, Entry, Row, Table
 from cocon.text.terminal import aligned
 from cocon.text.words import per_cent

@@ -5,6 +5,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import Any
 
+from cocon.grouping import grouped
 from cocon.machine.gpu.errors import gibibytes
 from cocon.planning.stages import Plan, PlannedJobs, hours
 from cocon.registry.pretrainings import RANDOM
@@ -31,9 +32,7 @@ def document_of(plan: Plan, cores: int) -> dict[str, Any]:
 
 def rows_of(stages: Sequence[Sequence[PlannedJobs]]) -> dict[str, dict[str, float]]:
     """Return the jobs, hours and bytes in each row of an estimate's table."""
-    rows: dict[str, list[PlannedJobs]] = {}
-    for jobs in chain(*stages):
-        rows.setdefault(jobs.row, []).append(jobs)
+    rows = grouped(chain(*stages), lambda jobs: jobs.row)
     return {
         name: {"longest_job": max(jobs.seconds for jobs in row) / 3600, **_sums(row)}
         for name, row in rows.items()

@@ -9,6 +9,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Literal
 
+from cocon.grouping import lists_by_key
+
 
 @dataclass(frozen=True)
 class View:
@@ -269,10 +271,8 @@ def views_of_observed(source: str) -> list[str]:
 
 def by_origin(views: Iterable[str]) -> dict[str, list[str]]:
     """Group views by the files that they come from. Those of the video itself are first, under ""."""
-    groups: dict[str, list[str]] = {}
-    for view in sorted(map(view_named, views), key=lambda view: view.origin):
-        groups.setdefault(view.origin, []).append(view.name)
-    return groups
+    in_order = sorted(map(view_named, views), key=lambda view: view.origin)
+    return lists_by_key((view.origin, view.name) for view in in_order)
 
 
 def shards_of(view: str) -> str:

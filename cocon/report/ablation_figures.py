@@ -7,7 +7,7 @@ from cocon.config.sweeps import numeric_key, short_key
 from cocon.errors import ConfigError
 from cocon.evaluation.ablation import AblationResult
 from cocon.evaluation.ablation_trainings import ACCURACY, LOSS, NEIGHBOURS, VALIDATION_LOSS, TrainingCurve
-from cocon.evaluation.accuracy_table import grouped, ordered
+from cocon.evaluation.accuracy_table import ordered
 from cocon.evaluation.paper_table.caption import setting_of
 from cocon.evaluation.paper_table.figures import (
     Figure,
@@ -18,6 +18,7 @@ from cocon.evaluation.paper_table.figures import (
     title_of_view,
 )
 from cocon.evaluation.paper_table.layout import labels_shown
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import TERMS
 from cocon.registry.views import ENSEMBLES
 from cocon.report.paper_figure import Charts, Line, Panel

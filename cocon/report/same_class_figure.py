@@ -12,10 +12,11 @@ from statistics import mean
 
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.ablation_trainings import NEIGHBOURS, TrainingCurve, mean_curve
-from cocon.evaluation.accuracy_table import grouped, ordered, rank
+from cocon.evaluation.accuracy_table import ordered, rank
 from cocon.evaluation.paper_table.figures import title_of_pretraining, title_of_view
 from cocon.evaluation.training_notes import read_lines
 from cocon.files.checked import number, reading
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
 from cocon.report.paper_figure import Charts, Line, Panel
 

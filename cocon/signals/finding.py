@@ -1,13 +1,13 @@
 """Finds the files of trackers and sensors in a folder, and tells them from logs and by-products."""
 
 import re
-from collections import defaultdict
 from pathlib import Path, PurePath
 
 import numpy as np
 
 from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, is_picture_folder, videos_below
+from cocon.grouping import grouped
 from cocon.signals.formats.landmarks import has_file_per_frame
 from cocon.signals.formats.measurements import NothingMeasuredError
 from cocon.signals.read import EXPORTS, read_signal, readable_suffixes
@@ -92,10 +92,7 @@ def signal_files(folder: Path) -> list[Path]:
     array_folders = {path.parent for path in files if path.suffix == ".npy"}
     frame_folders = set(filter(has_file_per_frame, array_folders))
     files = [path for path in files if not (path.suffix == ".npy" and path.parent in frame_folders)]
-    forms = defaultdict(list)
-    for path in files:
-        if path.suffix.lower() in readable_suffixes():
-            forms[unfiltered_stem(path)].append(path)
+    forms = grouped((path for path in files if path.suffix.lower() in readable_suffixes()), unfiltered_stem)
     readable = [_preferred_form(paths) for paths in forms.values()]
     recordings = set(map(recording_name, readable))
 

@@ -1,9 +1,9 @@
 """Puts into words what was read from the files of a tracker or a sensor."""
 
 import math
-from collections import defaultdict
 from collections.abc import Iterator
 
+from cocon.grouping import grouped
 from cocon.signals.clock import SignalFile
 from cocon.signals.layout import Layout
 from cocon.signals.options import read_as_option
@@ -29,9 +29,7 @@ def describe_layout(layout: Layout) -> Iterator[str]:
         names = sorted(layout.names, key=lambda name: name.zfill(6) if name.isdecimal() else name)
         yield f"channels: {listed(names, MOST_COLUMNS, quoted=False)}"
         return
-    individuals_by_parts = defaultdict(list)
-    for individual, parts in layout.individuals.items():
-        individuals_by_parts[parts].append(individual)
+    individuals_by_parts = grouped(layout.individuals, lambda individual: layout.individuals[individual])
     for parts, individuals in individuals_by_parts.items():
         title = {"": "points", "single": "other points"}.get("".join(individuals))
         title = title or f"points of {listed(individuals, MOST_COLUMNS)}"

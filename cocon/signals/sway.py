@@ -8,11 +8,11 @@ Axes: T time steps of a recording, L those near the wanted ones, N the wanted on
 
 import math
 import re
-from collections import defaultdict
 from collections.abc import Sequence
 
 import numpy as np
 
+from cocon.grouping import lists_by_key
 from cocon.signals.channels import Channels
 from cocon.signals.measures import Measures
 
@@ -74,9 +74,7 @@ def _quantities(measures: Measures, levels_LP: np.ndarray) -> np.ndarray:
 
 def _axes_of_vectors(names: Sequence[str]) -> list[list[int]]:
     """Group the indices of the channels whose names differ only in the letter of an axis."""
-    columns_by_stem = defaultdict(list)
-    for column, name in enumerate(names):
-        columns_by_stem[_AXIS.sub("*", name)].append(column)
+    columns_by_stem = lists_by_key((_AXIS.sub("*", name), column) for column, name in enumerate(names))
     return list(columns_by_stem.values())
 
 

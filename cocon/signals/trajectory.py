@@ -7,12 +7,12 @@ The axes are T samples, P points or channels, D coordinates, and V vectors of th
 """
 
 import re
-from collections import defaultdict
 from functools import cache
 
 import cv2
 import numpy as np
 
+from cocon.grouping import grouped
 from cocon.signals.body import sure_points
 from cocon.signals.channels import Channels
 from cocon.signals.keypoints import Keypoints
@@ -120,9 +120,8 @@ def _standard_channels(
 @cache
 def vectors_of(layout: Layout) -> np.ndarray:
     """Return the channels whose names differ only by x, y and z, (V, 3). A layout has them in this order."""
-    by_quantity = defaultdict(list)
-    for channel, (sensor, name) in enumerate(layout.columns):
-        by_quantity[sensor, _AXIS.sub("*", name)].append(channel)
+    quantities = [(sensor, _AXIS.sub("*", name)) for sensor, name in layout.columns]
+    by_quantity = grouped(range(len(quantities)), lambda channel: quantities[channel])
     return np.array([channels for channels in by_quantity.values() if len(channels) == 3], int).reshape(-1, 3)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from itertools import pairwise, takewhile
 from pathlib import Path
 
+from cocon.grouping import lists_by_key
 from cocon.system import SYSTEM_FOLDERS
 from cocon.video.reading import current_reading
 
@@ -53,9 +54,7 @@ def _parts(names: list[str]) -> Series:
         tags = [name.rpartition(".")[2].lower() for name in names]
     else:
         return {"": names}
-    parts: Series = {}
-    for tag, name in zip(tags, names, strict=True):
-        parts.setdefault(f"/{tag}", []).append(name)
+    parts = lists_by_key((f"/{tag}", name) for tag, name in zip(tags, names, strict=True))
     # In cam_0001.png, the number counts the frames.
     return parts if 1 < len(parts) <= len(names) / 2 else {"": names}
 

@@ -5,7 +5,7 @@ From 0.13.0 to 0.18.0, the notes on the videos were in ``fingerprints.json``. Fr
 """
 
 import os
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -18,6 +18,7 @@ from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError
 from cocon.files.text import UNREADABLE_JSON, read_json
+from cocon.grouping import lists_by_key
 from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 from cocon.video import Footage
@@ -82,10 +83,7 @@ def from_results(settings: FolderDataset, results: Path, notes: VideoNotes) -> K
     partners = {
         name: _partners(results / "shards" / settings.stored_view(name)) for name in settings.observed
     }
-    rows_by_path = defaultdict(list)
-    for video in videos:
-        for path in Footage.of(video.path).files:
-            rows_by_path[path].append(video)
+    rows_by_path = lists_by_key((path, video) for video in videos for path in Footage.of(video.path).files)
     files = []
     missing = {}
     for path, rows in rows_by_path.items():

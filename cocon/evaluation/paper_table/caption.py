@@ -3,9 +3,10 @@
 from collections.abc import Iterator, Sequence
 
 from cocon.config.schema import Clip
-from cocon.evaluation.accuracy_table import grouped, named_splits, span
+from cocon.evaluation.accuracy_table import named_splits, span
 from cocon.evaluation.paper_table.figures import Figure, Origin, as_title, title_of_protocol
 from cocon.evaluation.summary import seen_sentence
+from cocon.grouping import grouped
 
 
 def setting_of(figures: Sequence[Figure]) -> str:

@@ -9,7 +9,7 @@ from cocon.config.schema.config import SWEPT_LABELS
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.ablation import AblationResult
 from cocon.evaluation.ablation_tables import difference_entry
-from cocon.evaluation.accuracy_table import grouped, rank
+from cocon.evaluation.accuracy_table import rank
 from cocon.evaluation.paired import compare
 from cocon.evaluation.paper import SOURCES, Published, Setting, in_setting
 from cocon.evaluation.paper_table.caption import setting_of, shows_splits
@@ -24,6 +24,7 @@ from cocon.evaluation.paper_table.figures import (
     title_of_protocol,
     title_of_view,
 )
+from cocon.grouping import grouped
 from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED
 from cocon.text.brace_paths import expanded
 from cocon.text.result_table import ABSENT, Entry, Row, Table

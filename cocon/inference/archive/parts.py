@@ -2,12 +2,13 @@
 
 import heapq
 import math
-from collections.abc import Collection, Hashable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from cocon.datasets.chunks import extent_of, within
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
+from cocon.grouping import grouped
 from cocon.inference.views.extraction import Parameters
 from cocon.inference.views.features import FeatureExtractor
 from cocon.registry.backends import BACKENDS, Backend
@@ -125,9 +126,8 @@ def divide(videos: Sequence[Video], seconds: Sequence[float], count: int) -> lis
     The longest video that is left goes to the shortest part. The regions of one file stay together, since
     they are decoded once.
     """
-    by_decoding: dict[Hashable, list[int]] = {}
-    for index, video in enumerate(videos):
-        by_decoding.setdefault(decoding_key(video.id, video.path, video.span), []).append(index)
+    keys = [decoding_key(video.id, video.path, video.span) for video in videos]
+    by_decoding = grouped(range(len(videos)), lambda index: keys[index])
 
     def load_of(indices: Sequence[int]) -> float:
         return sum(seconds[index] + _START_OF_VIDEO for index in indices)

@@ -1,9 +1,9 @@
 """Logs why the answers of a prediction may be wrong. What many videos share is said once."""
 
 import logging
-from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
+from cocon.grouping import lists_by_key
 from cocon.inference.outputs.result import UNFAMILIAR, Result, are_per_person
 from cocon.text.terminal import printable
 from cocon.text.words import clauses_of, joined_clauses, listed
@@ -41,10 +41,9 @@ class Remarks:
 
     def log(self, most_lines: int | None = None) -> None:
         """Log the warnings. Beyond ``most_lines``, those of single videos are only counted."""
-        subjects_by_remark = defaultdict(list)
-        for subject, remarks in self._warnings:
-            for remark in remarks:
-                subjects_by_remark[remark].append(subject)
+        subjects_by_remark = lists_by_key(
+            (remark, subject) for subject, remarks in self._warnings for remark in remarks
+        )
         unfamiliar = subjects_by_remark.pop(UNFAMILIAR, [])
         frequent = {
             remark: subjects for remark, subjects in subjects_by_remark.items() if len(subjects) > _MAX_LINES

@@ -8,6 +8,7 @@ from pathlib import Path
 from cocon import system
 from cocon.files import write_text
 from cocon.files.written import replacing
+from cocon.grouping import grouped
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.signal_player import played
 from cocon.text.terminal import printable
@@ -101,9 +102,7 @@ def write_label_studio(path: Path, results: Sequence[Result]) -> None:
     from cocon.timelines.annotations import label_studio_writer
     from cocon.timelines.annotations.label_studio import configuration_of
 
-    by_file: dict[Path, list[Result]] = {}
-    for result in results:
-        by_file.setdefault(result.path, []).append(result)
+    by_file = grouped(results, lambda result: result.path)
     timelines = {}
     warnings = {}
     for video, file_results in by_file.items():

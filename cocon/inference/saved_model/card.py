@@ -12,6 +12,7 @@ from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary
 from cocon.export.card import labels_used
 from cocon.features.clips.selection import stored_views
+from cocon.grouping import lists_by_key
 from cocon.inference.saved_model.config import Finetuned, ModelConfig
 from cocon.inference.saved_model.networks import Network, networks_of
 from cocon.registry.parts import PARTS
@@ -288,10 +289,7 @@ def _networks(config: ModelConfig, views: Sequence[str], networks: Sequence[Netw
 
 def _grouped(networks: Sequence[Network]) -> dict[tuple[str, str], list[str]]:
     """Return the views of each network, by its title and licence. Masks and poses may share one."""
-    views: dict[tuple[str, str], list[str]] = {}
-    for network in networks:
-        views.setdefault((network.title, network.licence), []).append(network.view)
-    return views
+    return lists_by_key(((network.title, network.licence), network.view) for network in networks)
 
 
 def _origin(view: str, config: ModelConfig, training: str) -> str:

@@ -3,7 +3,7 @@
 import contextlib
 import shutil
 import tempfile
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -13,6 +13,7 @@ from cocon.datasets.manifest import Video
 from cocon.files import atomic_path, leftovers
 from cocon.files.atomic import hidden_beside
 from cocon.files.checked import read_npz
+from cocon.grouping import grouped
 from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.inputs import Inputs
 from cocon.inference.archive.store import Store, may_pass
@@ -107,10 +108,8 @@ def resumed_chunks(
     cached_ids = {chunk.id for chunk in all_chunks if chunk.id in cacheable_ids and kept and chunk in kept}
 
     # Regions of the same frames are computed one after another, so that the frames are decoded once.
-    by_decoding: dict[Hashable, list[Video]] = {}
-    for chunk in all_chunks:
-        if chunk.id not in cached_ids:
-            by_decoding.setdefault(decoding_key(chunk.id, chunk.path, chunk.span), []).append(chunk)
+    pending = [chunk for chunk in all_chunks if chunk.id not in cached_ids]
+    by_decoding = grouped(pending, lambda chunk: decoding_key(chunk.id, chunk.path, chunk.span))
     order = [chunk for regions in by_decoding.values() for chunk in regions]
     if cacheable_ids:
         at_once = min(at_once, CHUNKS_AT_ONCE)

@@ -7,6 +7,7 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
+from cocon.grouping import lists_by_key
 from cocon.inference.views.reference import Reference
 from cocon.migrations.signals import has_unjoined_hands
 from cocon.registry.views import shards_of
@@ -45,9 +46,9 @@ class ObservedModel(NamedTuple):
     @classmethod
     def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
         """Restore a model from the result of :meth:`arrays`."""
-        encoders: dict[str, list[np.ndarray]] = {}
-        for name in sorted(arrays.keys() - {"measures"}):
-            encoders.setdefault(name.partition("/")[0], []).append(arrays[name])
+        encoders = lists_by_key(
+            (name.partition("/")[0], arrays[name]) for name in sorted(arrays.keys() - {"measures"})
+        )
         stored = str(arrays["measures"])
         return cls(Measures.model_validate_json(stored), encoders, has_unjoined_hands(json.loads(stored)))
 

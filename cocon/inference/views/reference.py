@@ -10,6 +10,7 @@ import numpy as np
 from pydantic import BaseModel
 
 from cocon.files import fingerprint
+from cocon.grouping import lists_by_key
 from cocon.inference.views.traits import (
     Traits,
     clip_traits,
@@ -336,12 +337,8 @@ def _of_signals(shard: SignalShard, ids: Sequence[str]) -> ViewReference:
 
 
 def _known_values(traits: Sequence[Traits]) -> dict[tuple[str, str], list[float]]:
-    values = defaultdict(list)
-    for excerpt in traits:
-        for key, value in excerpt.values.items():
-            if np.isfinite(value):
-                values[key].append(value)
-    return values
+    pairs = (pair for excerpt in traits for pair in excerpt.values.items())
+    return lists_by_key((key, value) for key, value in pairs if np.isfinite(value))
 
 
 def _range_of(values: Sequence[float], *, with_exceptions: bool = False) -> tuple[float, float]:

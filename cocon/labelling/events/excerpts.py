@@ -18,6 +18,7 @@ import numpy as np
 from cocon.datasets.chunks import CHUNK
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.datasets.splits import sorted_by_hash
+from cocon.grouping import lists_by_key
 from cocon.labelling.choice import RANDOM, SKIPPED, TEST_EVERY, TYPICAL, UNSURE
 from cocon.labelling.events.coverage import coverage, describe_moments
 from cocon.shards.ranges import range_of
@@ -181,13 +182,11 @@ class ExcerptChooser:
 
     def _touched(self, ranges: Iterable[tuple[str, float, float]]) -> np.ndarray:
         """Return whether each window overlaps one of some ranges (recording, start, end), bool (W,)."""
-        spans = defaultdict(list)
-        for recording, start, end in ranges:
-            spans[recording].append((start, end))
+        spans = lists_by_key((recording, (start, end)) for recording, start, end in ranges)
         touched: list[bool] = []
         for recording, windows in groupby(self._windows, lambda window: window.recording):
             windows_N2 = np.array([window.span for window in windows])
-            touched.extend(covered(merged(np.array(spans[recording])), windows_N2) > _ROUNDING)
+            touched.extend(covered(merged(np.array(spans.get(recording, []))), windows_N2) > _ROUNDING)
         return np.array(touched, bool)
 
     def _draw_for_test(self, events: Sequence[Event], fresh_W: np.ndarray) -> tuple[np.ndarray, list[int]]:

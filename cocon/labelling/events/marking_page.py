@@ -1,6 +1,5 @@
 """Writes the page on which the events of excerpts are marked. It is one file, and holds the whole table."""
 
-from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -8,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from cocon.files import write_text
+from cocon.grouping import lists_by_key
 from cocon.labelling.events.excerpts import Excerpt
 from cocon.labelling.events.playback import prepare_playback
 from cocon.labelling.page import render_page, shared_data
@@ -99,10 +99,9 @@ def _in_frames(excerpt: Excerpt, times_F: np.ndarray) -> dict[str, Any]:
 
 def _classes_overlap(events: Sequence[Event]) -> bool:
     """Return whether the annotation has events that happen at the same time."""
-    spans = defaultdict(list)
-    for event in events:
-        if event.label != NONE:
-            spans[event.recording].append((event.start, event.end))
+    spans = lists_by_key(
+        (event.recording, (event.start, event.end)) for event in events if event.label != NONE
+    )
     total = sum(np.diff(recording).sum() for recording in spans.values())
     union = sum(np.diff(merged(np.array(recording))).sum() for recording in spans.values())
     return bool(total - union > _OVERLAPPING * total)

@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import NamedTuple
 
+from cocon.grouping import sets_by_key
+
 #: Tables have times in milliseconds, so a shorter difference is rounding, s.
 _ROUNDING = 0.0025
 #: A point event that has changed is answered anew together with so much time, s.
@@ -43,10 +45,8 @@ class Answer(NamedTuple):
 
 def as_answers(marks: Iterable[tuple[str, float, Mark]]) -> list[Answer]:
     """Return one answer for the marks of each item and time."""
-    grouped = defaultdict(set)
-    for item, time, mark in marks:
-        grouped[item, time].add(mark)
-    return [Answer(item, time, tuple(sorted(said))) for (item, time), said in grouped.items()]
+    by_answer = sets_by_key(((item, time), mark) for item, time, mark in marks)
+    return [Answer(item, time, tuple(sorted(said))) for (item, time), said in by_answer.items()]
 
 
 def last_of(answers: Iterable[Answer]) -> list[Answer]:

@@ -1,7 +1,6 @@
 """Accounts for the files of a user's folders after a run: each is used, or is listed under a reason."""
 
 import os
-from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -15,6 +14,7 @@ from cocon.datasets.registry import listing_of
 from cocon.errors import CoConError
 from cocon.files import write_csv
 from cocon.files.videos import videos_below
+from cocon.grouping import lists_by_key
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
@@ -55,9 +55,7 @@ def account_for_files(config: Config, name: str) -> str:
         if unused:
             write_csv(table, (entry._asdict() for entry in unused.values()), list(_Unused._fields))
             heading += f" (all are in {table})"
-    files_by_reason = defaultdict(list)
-    for entry in unused.values():
-        files_by_reason[entry.reason].append(printable(str(entry.file)))
+    files_by_reason = lists_by_key((entry.reason, printable(str(entry.file))) for entry in unused.values())
     clauses = [
         f"{reason} ({len(files):,}): {listed(files, _NAMED, quoted=False)}"
         for reason, files in files_by_reason.items()

@@ -1,9 +1,11 @@
 """Keeps track of the classes of a followed table while their folders are renamed, or their labels are."""
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple, Self
+
+from cocon.grouping import lists_by_key
 
 
 class Labelled(NamedTuple):
@@ -112,7 +114,4 @@ def _renamed_in_table(clips: Iterable[Labelled], folders: Collection[str]) -> di
 
 
 def _counts_by_first(pairs: Iterable[tuple[str, str]]) -> dict[str, Counter[str]]:
-    counts: dict[str, Counter[str]] = defaultdict(Counter)
-    for first, second in pairs:
-        counts[first][second] += 1
-    return counts
+    return {first: Counter(seconds) for first, seconds in lists_by_key(pairs).items()}

@@ -14,6 +14,7 @@ from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.files.videos import exists
+from cocon.grouping import grouped
 from cocon.video import Footage
 
 _RowsByPath = dict[str, list[Video]]
@@ -95,9 +96,7 @@ class Comparison:
 
 def _rows_by_path(folder: Path, rows: Sequence[Video]) -> tuple[_RowsByPath, _RowsByPath]:
     """Return the rows of each file that exists, and of each that does not."""
-    by_location = defaultdict(list)
-    for row in rows:
-        by_location[row.location].append(row)
+    by_location = grouped(rows, lambda row: row.location)
     present: _RowsByPath = defaultdict(list)
     missing: _RowsByPath = defaultdict(list)
     for location, own_rows in by_location.items():

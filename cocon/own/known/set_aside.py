@@ -4,7 +4,7 @@ Encoders that had seen a test clip would have to be pretrained again, in every r
 files are new, and the ledger keeps it, so that no later label changes what the encoders learn from.
 """
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
@@ -15,6 +15,7 @@ from cocon.datasets.known.ledger import knows_its_files, read_known_files, read_
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.datasets.splits import sorted_by_hash
 from cocon.datasets.unlabelled import FEWEST_TESTED, uses_unlabelled
+from cocon.grouping import lists_by_key
 from cocon.own.split.contents import Contents
 from cocon.own.split.dealing import groups_to_test
 from cocon.own.split.grouping import joined_groups
@@ -68,14 +69,11 @@ def last_choice(settings: FolderDataset, rows: Sequence[Video]) -> tuple[set[str
 def _followed(known: KnownFiles, former: Mapping[str, KnownFile]) -> set[str]:
     """Return the ids that the last run has set aside, and the new ids of those whose files have moved."""
     # The regions of a file share its note, so only a note whose own id is gone tells of a move.
-    moved = defaultdict(list)
-    for name, file in former.items():
-        if file.id not in former:
-            moved[file.id].append(name)
+    moved = lists_by_key((file.id, name) for name, file in former.items() if file.id not in former)
     ids = set(known.set_aside)
     for name in known.set_aside:
         whole, *_ = range_of(name)
-        ids.update(new_name + name.removeprefix(whole) for new_name in moved[whole])
+        ids.update(new_name + name.removeprefix(whole) for new_name in moved.get(whole, ()))
     return ids
 
 

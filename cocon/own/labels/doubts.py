@@ -2,12 +2,13 @@
 
 import re
 import shlex
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.label_sets import SEPARATOR, labels_in
 from cocon.datasets.manifest import Video
+from cocon.grouping import sets_by_key
 from cocon.own.labels.cells import AUTO, SIGN, combined_labels, items_of, manifest_cells
 from cocon.own.tables.columns import EMPTY
 from cocon.text.words import counted, listed
@@ -80,10 +81,7 @@ def _possibly_combined(classes: set[str]) -> list[str]:
     combined = list(combined_labels(classes))
     parts = {name: {part.strip() for part in SIGN.split(name)} for name in sorted(classes - set(combined))}
     part_counts = Counter(part for of_class in parts.values() for part in of_class)
-    classes_by_word: dict[str, set[str]] = defaultdict(set)
-    for name in classes:
-        for word in name.split():
-            classes_by_word[word].add(name)
+    classes_by_word = sets_by_key((word, name) for name in classes for word in name.split())
     recurring = []
     for name in parts:
         words = name.split()

@@ -8,6 +8,7 @@ from pathlib import Path
 from cocon.datasets.label_sets import NONE, cell_of, labels_in
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
+from cocon.grouping import grouped
 from cocon.own.labels.cells import combined_labels
 from cocon.own.labels.doubts import advice_to_separate
 from cocon.own.tables.columns import Row
@@ -124,9 +125,7 @@ def spell_alike(rows: Sequence[Row], column: str, source: Path) -> None:
 
 def _with_numbers_alike(forms: Mapping[str, set[str]], file_stems: set[str]) -> dict[str, str]:
     """Map groups such as ``4``, ``04`` and ``4.0`` to the shortest of them, unless they all name files."""
-    spellings: dict[str, list[str]] = {}
-    for group in sorted(forms, key=len):
-        spellings.setdefault(without_padding(group), []).append(group)
+    spellings = grouped(sorted(forms, key=len), without_padding)
     return {
         word: groups[0]
         for groups in spellings.values()

@@ -1,7 +1,6 @@
 """The dealer: chooses the groups that are tested, so that each class has about a quarter in the test."""
 
 import math
-from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from enum import IntEnum
 from itertools import combinations
@@ -9,6 +8,7 @@ from typing import TypeVar
 
 import numpy as np
 
+from cocon.grouping import lists_by_key
 from cocon.own.split.scenes import Candidate, Labels, candidates_by_scenes, class_sizes
 
 #: One clip in this many is tested.
@@ -72,10 +72,7 @@ def groups_to_test(
             training. If a class would fare worse for that, the colours are not used.
     """
     sizes = class_sizes(labels)
-    members = defaultdict(list)
-    for clip, group in enumerate(groups):
-        if labels[clip]:
-            members[group].append(clip)
+    members = lists_by_key((group, clip) for clip, group in enumerate(groups) if labels[clip])
     singles = [
         Candidate(clips, len(clips), class_sizes(labels[clip] for clip in clips))
         for clips in reversed(members.values())

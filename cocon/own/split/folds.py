@@ -1,6 +1,5 @@
 """Divides a user's videos into the folds of a cross-validation."""
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
@@ -9,6 +8,7 @@ from cocon.datasets.label_sets import rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.errors import DatasetError
+from cocon.grouping import sets_by_key
 
 #: The temporary role of a video with an empty split cell, until it is assigned to a fold.
 UNASSIGNED = "divided"
@@ -67,9 +67,7 @@ def with_folds(
 
 def _classes_of_one_fold(videos: Sequence[Video], fold_by_group: Mapping[str, str]) -> set[str]:
     """Return the classes whose groups are all in one fold, if two others are left to test."""
-    folds_by_class = defaultdict(set)
-    for video in videos:
-        if video.label and video.splits["1"] in (UNASSIGNED, TRAIN):
-            folds_by_class[video.label].add(fold_by_group.get(video.group))
+    dealt = [video for video in videos if video.label and video.splits["1"] in (UNASSIGNED, TRAIN)]
+    folds_by_class = sets_by_key((video.label, fold_by_group.get(video.group)) for video in dealt)
     rare = {label for label, folds in folds_by_class.items() if len(folds) == 1}
     return rare if len(folds_by_class) - len(rare) >= 2 else set()

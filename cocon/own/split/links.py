@@ -2,6 +2,8 @@
 
 from collections.abc import Hashable, Iterable, Sequence
 
+from cocon.grouping import lists_by_key
+
 
 def connected(keys: Iterable[Iterable[Hashable]]) -> list[int]:
     """Return for each item, given its keys, the position of the first one that shared keys lead to."""
@@ -37,9 +39,7 @@ class Sets:
 
     def __init__(self, firsts: Sequence[int]) -> None:
         self.first = list(firsts)
-        self.members: dict[int, list[int]] = {}
-        for item, first in enumerate(firsts):
-            self.members.setdefault(first, []).append(item)
+        self.members = lists_by_key((first, item) for item, first in enumerate(firsts))
 
     def size(self, item: int) -> int:
         """Return the number of items in the set of one."""

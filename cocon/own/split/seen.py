@@ -1,13 +1,13 @@
 """Tells by content which clips a training has seen, and keeps it from seeing the test clips."""
 
 import os
-from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from functools import cached_property
 
 from cocon.config.schema import Dataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.ranges import overlapping
+from cocon.grouping import grouped
 from cocon.own.split.contents import Contents
 
 
@@ -47,10 +47,7 @@ class Relatives:
         return [video for video, _ in overlapping(videos, others)]
 
     def _by_family(self, videos: Iterable[Video]) -> dict[int, list[Video]]:
-        members = defaultdict(list)
-        for video in videos:
-            members[self._family_of[_place(video)]].append(video)
-        return members
+        return grouped(videos, lambda video: self._family_of[_place(video)])
 
     @cached_property
     def _contents(self) -> Contents:

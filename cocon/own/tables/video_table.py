@@ -18,6 +18,7 @@ from cocon.datasets.ranges import check_ends
 from cocon.errors import DatasetError
 from cocon.files.file_managers import is_hidden
 from cocon.files.videos import refuse_url
+from cocon.grouping import lists_by_key
 from cocon.own.folder.levels import role_in_name
 from cocon.own.folder.paths import place_of
 from cocon.own.labels.files import completed_names, is_video
@@ -268,9 +269,7 @@ def _complete_names(table: Table, rows: Sequence[Row], folder: Path, others: Seq
 
 def _rows_by_video(rows: Sequence[Row], part: str) -> list[list[Row]]:
     """Group rows by id. Each group is sorted by the column ``part`` if that holds numbers."""
-    groups: dict[str | int, list[Row]] = {}
-    for number, (where, row) in enumerate(rows):
-        groups.setdefault(row.get("id") or number, []).append((where, row))
+    groups = lists_by_key((row.get("id") or number, (where, row)) for number, (where, row) in enumerate(rows))
     for group in groups.values():
         if part and len(group) > 1 and all(re.fullmatch(r"\d+(\.0)?", row[part]) for _, row in group):
             group.sort(key=lambda row: float(row[1][part]))

@@ -8,7 +8,6 @@ from cocon.evaluation.accuracy_table import (
     Accuracy,
     AccuracyTable,
     column_title,
-    grouped,
     listed_splits,
     ordered,
     what_is_tested,
@@ -17,6 +16,7 @@ from cocon.evaluation.authors_code import ON_PURPOSE
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, ranks_of
 from cocon.evaluation.paper import SOURCES, figures_beside
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import PRETRAININGS
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLES

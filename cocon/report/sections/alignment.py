@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from cocon.evaluation.accuracy_table import grouped
+from cocon.grouping import grouped
 from cocon.report.charts import element, shades, svg
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.pictures import filmstrip, spaced

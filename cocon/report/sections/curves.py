@@ -3,8 +3,9 @@
 from operator import attrgetter
 from pathlib import Path
 
-from cocon.evaluation.accuracy_table import column_title, grouped, ordered
+from cocon.evaluation.accuracy_table import column_title, ordered
 from cocon.evaluation.training_notes import read_lines
+from cocon.grouping import grouped
 from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import MOBILENET

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cocon.errors import DatasetError
+from cocon.grouping import lists_by_key
 from cocon.signals.formats.columns import Columns, words
 
 Tracks = dict[tuple[str, str], NDArray[np.intp]]
@@ -139,9 +140,7 @@ def _grouped(columns: Columns, rows: NDArray[np.intp], individuals: list[int], p
         return {("", ""): rows}
     individual_names = _joined_cells(columns, individuals)
     part_names = _joined_cells(columns, parts)
-    tracks: dict[tuple[str, str], list[int]] = {}
-    for row in rows.tolist():
-        tracks.setdefault((individual_names[row], part_names[row]), []).append(row)
+    tracks = lists_by_key(((individual_names[row], part_names[row]), row) for row in rows.tolist())
     return {key: np.array(track_rows) for key, track_rows in tracks.items()}
 
 

@@ -12,6 +12,7 @@ from xml.etree.ElementTree import SubElement
 
 from cocon import system
 from cocon.errors import DatasetError
+from cocon.grouping import grouped
 from cocon.own.tables.predictions import SEAL, refuse_untouched, seal_of
 from cocon.text.terminal import printable
 from cocon.timelines.annotations.annotation import (
@@ -154,9 +155,7 @@ def _add_referring_times(root: Element, times: dict[str, tuple[float, float]]) -
     """Divide the time of each annotation evenly among those of one tier that refer to it."""
     children: dict[str, list[list[str]]] = {}
     for tier in root.below("TIER"):
-        by_parent: dict[str, list[Element]] = {}
-        for element in tier.below(_REFERRING):
-            by_parent.setdefault(element.get("ANNOTATION_REF"), []).append(element)
+        by_parent = grouped(tier.below(_REFERRING), lambda element: element.get("ANNOTATION_REF"))
         for parent, siblings in by_parent.items():
             children.setdefault(parent, []).append(_in_order(siblings))
     parents = list(times)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cocon.errors import DatasetError
+from cocon.grouping import sets_by_key
 from cocon.own.labels.files import is_video
 from cocon.own.tables.columns import named
 from cocon.own.tables.time_columns import SECONDS_OF, UNITS, is_time
@@ -85,9 +86,7 @@ def _with_chosen_tiers(place: str, entries: Sequence[_Entry], context: Context) 
 
     The text has neither the author nor the types of tiers, so a timeline of ours is told by its scores.
     """
-    values: dict[str, set[str]] = {}
-    for entry in entries:
-        values.setdefault(entry.tier, set()).add(entry.value)
+    values = sets_by_key((entry.tier, entry.value) for entry in entries)
     score_tiers = {
         tier: match[1]
         for tier, texts in values.items()

@@ -8,6 +8,7 @@ from itertools import pairwise
 from operator import attrgetter
 
 from cocon.errors import ConfigError, DatasetError
+from cocon.grouping import lists_by_key
 from cocon.own.tables.columns import CARRIED, Row, answered_at, is_edited, known_names, named, to_type
 from cocon.own.tables.frame_numbers import FrameNumbers
 from cocon.own.tables.predictions import drop_predicted_rows
@@ -81,10 +82,10 @@ def read_event_table(sheet: Sheet, context: Context) -> Export | None:
 
 
 def _by_observer(rows: Sequence[Row], layout: Layout) -> dict[str, list[Row]]:
-    grouped: dict[str, list[Row]] = {}
-    for where, row in rows:
-        grouped.setdefault(layout.observer and row[layout.observer], []).append((where, row))
-    return grouped or {"": []}
+    by_observer = lists_by_key(
+        (layout.observer and row[layout.observer], (where, row)) for where, row in rows
+    )
+    return by_observer or {"": []}
 
 
 def _doubled(

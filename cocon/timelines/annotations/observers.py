@@ -7,6 +7,7 @@ from itertools import combinations
 from typing import NamedTuple
 
 from cocon.errors import DatasetError
+from cocon.grouping import grouped
 from cocon.own.tables.columns import to_type
 from cocon.text.words import counted, listed, look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export, span_of
@@ -150,11 +151,8 @@ def _named(reference: str, observers: Sequence[str]) -> str:
 
 
 def _behaviours(annotations: Iterable[Annotation]) -> dict[str, list[Annotation]]:
-    by_label = defaultdict(list)
-    for event in annotations:
-        if event.label not in ("", NONE):
-            by_label[look_alike(event.label)].append(event)
-    return by_label
+    events = [event for event in annotations if event.label not in ("", NONE)]
+    return grouped(events, lambda event: look_alike(event.label))
 
 
 def _repeat(one: Sequence[Annotation], other: Sequence[Annotation]) -> bool:

@@ -13,6 +13,7 @@ from itertools import combinations, product
 from pathlib import Path
 from typing import NamedTuple
 
+from cocon.grouping import grouped
 from cocon.own.tables.columns import saved_rows
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import NONE, ROUNDING, Annotation, Export, span_of
@@ -136,9 +137,7 @@ def _answers_by_video(saved: dict[int, Export]) -> dict[str, list[_Answer]]:
         behaviours = frozenset(look_alike(row.label) for row in rows if row.label not in ("", NONE))
         times = frozenset(row.accepted_at for row in rows if row.accepted_at)
         author = _Author(number, observer, behaviours, times)
-        accepted_together = defaultdict(list)
-        for row in rows:
-            accepted_together[row.video, row.accepted_at].append(row)
+        accepted_together = grouped(rows, lambda row: (row.video, row.accepted_at))
         for (video, accepted_at), accepted in accepted_together.items():
             for stretch in _stretches_of(accepted):
                 answers[video].append(_Answer(author, accepted_at, span_of(stretch), stretch))
@@ -226,10 +225,8 @@ def _contradictions(answers: Sequence[_Answer]) -> Iterator[str]:
 
 def _watched_independently(answers: Sequence[_Answer]) -> Iterator[tuple[_Answer, _Answer, Span]]:
     """Yield the answers of two named observers about the same time, unless one is a copy, and that time."""
-    by_observer = defaultdict(list)
-    for answer in answers:
-        if answer.author.observer and not answer.is_carried:
-            by_observer[answer.author.observer].append(answer)
+    signed = [answer for answer in answers if answer.author.observer and not answer.is_carried]
+    by_observer = grouped(signed, lambda answer: answer.author.observer)
     for first, second in combinations(map(_overlaid, by_observer.values()), 2):
         for one, other in product(first, second):
             span = _contested(one, other)

@@ -4,13 +4,14 @@ import difflib
 import os
 import re
 import unicodedata
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from functools import cached_property
 from itertools import takewhile
 from pathlib import Path
 
 from cocon.errors import DatasetError
 from cocon.files.videos import lexists, videos_below
+from cocon.grouping import lists_by_key
 from cocon.signals.finding import recording_name
 from cocon.signals.recordings import signal_at, signals_below
 from cocon.text.decoding import from_latin_1
@@ -170,8 +171,8 @@ class VideoNames:
     @cached_property
     def _named(self) -> dict[str, list[str]]:
         """The videos by their normalised file names, and by the ids of the layout."""
-        of_ids = _grouped(("".join(_parts(name)[-1:]), video) for name, video in self.ids.items())
-        return _grouped((_parts(video)[-1], video) for video in self._videos) | of_ids
+        of_ids = lists_by_key(("".join(_parts(name)[-1:]), video) for name, video in self.ids.items())
+        return lists_by_key((_parts(video)[-1], video) for video in self._videos) | of_ids
 
     @cached_property
     def _stems(self) -> dict[str, list[str]]:
@@ -179,20 +180,13 @@ class VideoNames:
         stems = [(_stem(_parts(video)[-1]), video) for video in self._videos]
         if signals_below(self.folder):  # annotations name the video that was tracked
             stems += [(_parts(recording_name(Path(video)))[-1], video) for video in self._videos]
-        return _grouped(dict.fromkeys(stems))
+        return lists_by_key(dict.fromkeys(stems))
 
     @cached_property
     def _as_uploaded(self) -> dict[str, list[str]]:
         """The videos by their names on a server, which drops unusual signs and writes ``_`` for blanks."""
         names = ((_parts(video)[-1].replace(" ", "_"), video) for video in self._videos)
-        return _grouped((re.sub(r"[^-\w.]", "", name), video) for name, video in names)
-
-
-def _grouped(pairs: Iterable[tuple[str, str]]) -> dict[str, list[str]]:
-    groups: dict[str, list[str]] = {}
-    for key, video in pairs:
-        groups.setdefault(key, []).append(video)
-    return groups
+        return lists_by_key((re.sub(r"[^-\w.]", "", name), video) for name, video in names)
 
 
 def _parts(name: str) -> _Parts:

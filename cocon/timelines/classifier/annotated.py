@@ -5,7 +5,6 @@ time in it. Time that nobody has annotated is called unknown; it is neither lear
 """
 
 from bisect import bisect_right
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -14,6 +13,7 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from cocon.classifiers.folds import FOLDS, held_out_rows
+from cocon.grouping import grouped, lists_by_key
 from cocon.registry.protocols import STEP
 from cocon.registry.views import view_named
 from cocon.timelines.classifier.intervals import are_points, holding, merged, within
@@ -84,9 +84,7 @@ class Annotated:
             folds: whether to divide the time into folds. Otherwise all of it is fold 0.
             step: seconds between the time steps of the tracks.
         """
-        rows_by_recording: dict[str, list[Event]] = defaultdict(list)
-        for row in rows:
-            rows_by_recording[row.recording].append(row)
+        rows_by_recording = grouped(rows, lambda row: row.recording)
 
         offset = 0.0
         offsets = {}
@@ -108,10 +106,10 @@ class Annotated:
             held_out = ""
             stretches = [stretch for stretch, _ in known]
 
-        spans: dict[str, list[np.ndarray]] = defaultdict(list)
-        for row in rows:
-            spans[row.label].append(offsets[row.recording] + np.array([row.start, row.end]))
-        events = [merged(np.array(spans[label])) for label in classes]
+        spans = lists_by_key(
+            (row.label, offsets[row.recording] + np.array([row.start, row.end])) for row in rows
+        )
+        events = [merged(np.array(spans.get(label, []))) for label in classes]
         points = tuple(map(are_points, events))
         return cls(tuple(classes), moved, offsets, (), events, points, held_out, step).part(stretches)
 

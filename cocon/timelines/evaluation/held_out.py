@@ -1,6 +1,5 @@
 """Which annotated time is learned from, and which is measured on."""
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple, Self
@@ -9,6 +8,7 @@ import numpy as np
 
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.errors import DatasetError
+from cocon.grouping import lists_by_key
 from cocon.registry.protocols import STEP
 from cocon.registry.views import SPARSE_SILHOUETTE
 from cocon.timelines.classifier.annotated import Annotated, classes_in
@@ -105,12 +105,11 @@ def _reserving(training: Annotated, tested: Sequence[Event]) -> Annotated:
 
 def _apart_from(rows: Sequence[Event], tested: Sequence[Event]) -> list[Event]:
     """Return the rows without the time that the classifier's context shares with a test row."""
-    near = defaultdict(list)
-    for row in tested:
-        near[row.recording].append(Span(row.start - _GAP, row.end + _GAP))
+    near = lists_by_key((row.recording, Span(row.start - _GAP, row.end + _GAP)) for row in tested)
     kept = []
     for row in rows:
-        touched = [span for span in near[row.recording] if span.start < row.end and row.start < span.end]
+        spans = near.get(row.recording, ())
+        touched = [span for span in spans if span.start < row.end and row.start < span.end]
         parts = gaps(touched, Span(row.start, row.end)) if touched else [Span(row.start, row.end)]
         kept += [row._replace(start=start, end=end) for start, end in parts]
     return kept

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 
 import numpy as np
 
+from cocon.grouping import grouped
 from cocon.registry.views import view_named
 
 #: The source of all views that are computed from the recording's own video.
@@ -16,11 +17,7 @@ VIDEO = "video"
 
 def by_source(views: Iterable[str]) -> dict[str, list[str]]:
     """Group views by their source, which is :data:`VIDEO` or the name of an observed view."""
-    sources: dict[str, list[str]] = {}
-    for view in views:
-        source = view_named(view).origin or VIDEO
-        sources.setdefault(source, []).append(view)
-    return sources
+    return grouped(views, lambda view: view_named(view).origin or VIDEO)
 
 
 def has_views(components: Mapping[str, np.ndarray], views: Iterable[str]) -> np.ndarray:

@@ -1,7 +1,6 @@
 """Reads what is known about the recordings of a project, and writes it as a table of events again."""
 
 import math
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -10,6 +9,7 @@ from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.chunks import range_id
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.errors import CoConError, DatasetError
+from cocon.grouping import grouped
 from cocon.own.known.set_aside import read_set_aside
 from cocon.own.partners.observed import with_own_files
 from cocon.own.tables.columns import ACCEPTED_AT, CARRIED, time_cell
@@ -71,12 +71,10 @@ class Recordings:
         Args:
             excerpts: the recording, time and split of each excerpt to mark, which gets a row without a label.
         """
-        events_by_recording = defaultdict(list)
-        for event in self.events:
-            events_by_recording[event.recording].append(event)
+        events_by_recording = grouped(self.events, lambda event: event.recording)
         rows = []
         for recording in self.paths:
-            events = events_by_recording[recording]
+            events = events_by_recording.get(recording, [])
             rows += self._unknown_rows(recording, events)
             for event in events:
                 rows.append(self.row(recording, Span(event.start, event.end), event.label, event.split))

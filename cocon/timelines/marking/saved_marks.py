@@ -14,6 +14,7 @@ from pathlib import Path, PurePosixPath
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.datasets.ranges import check_ends
+from cocon.grouping import grouped
 from cocon.migrations.marks import last_state_of_marks
 from cocon.own.answers.order import Answer, Mark, as_answers, differences, ranges_of, within
 from cocon.own.answers.project import ProjectAnswers
@@ -48,9 +49,7 @@ def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
     has_new_table = project.table_changed() > project.last_run()
     project.recordings = read_recordings(results, project.settings, has_new_table=has_new_table)
     answers = project.for_page(output)
-    news = defaultdict(list)
-    for answer in within(answers, differences(project.present()[0], answers)):
-        news[answer.table].append(answer)
+    news = grouped(within(answers, differences(project.present()[0], answers)), lambda answer: answer.table)
     for table, own in news.items():
         log.info("%s has the last answers about %s", printable(table), printable(project.in_words(own)))
     return project.with_answers(answers)

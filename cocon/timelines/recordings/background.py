@@ -1,7 +1,7 @@
 """Completes the rows of recordings with their background, and says what was taken for it."""
 
 from bisect import bisect_left, bisect_right
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from operator import itemgetter
@@ -10,6 +10,7 @@ import numpy as np
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN
+from cocon.grouping import lists_by_key
 from cocon.text.terminal import duration
 from cocon.text.words import counted
 from cocon.timelines.annotations import NONE
@@ -97,9 +98,7 @@ def describe(
         stored: the seconds of all stored chunks.
     """
     classes = Counter(event.label for event in events if event.label != NONE)
-    spans: dict[str, list[Span]] = defaultdict(list)
-    for event in events:
-        spans[event.recording].append(Span(event.start, event.end))
+    spans = lists_by_key((event.recording, Span(event.start, event.end)) for event in events)
     known = 0.0
     for name, annotated in spans.items():
         if extent := recordings[name].extent:

@@ -1,10 +1,10 @@
 """Gives annotated time and pretraining their roles, so that the timelines are measured on unseen time."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.grouping import lists_by_key
 from cocon.shards.ranges import range_of
 from cocon.text.terminal import duration, printable
 from cocon.text.words import listed
@@ -19,10 +19,7 @@ Times = Mapping[str, Sequence[Span]]
 
 def times_of(ids: Iterable[str]) -> dict[str, list[Span]]:
     """Return the time of some recordings and ranges."""
-    times = defaultdict(list)
-    for recording, start, end in map(range_of, ids):
-        times[recording].append(Span(start, end))
-    return dict(times)
+    return lists_by_key((recording, Span(start, end)) for recording, start, end in map(range_of, ids))
 
 
 def with_roles(events: Sequence[Event], set_aside: SetAside, unsampled: Times) -> list[Event]:

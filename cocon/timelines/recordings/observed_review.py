@@ -9,6 +9,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import LAYOUTS
 from cocon.errors import DatasetError
+from cocon.grouping import grouped
 from cocon.own.partners.cameras import doubt_about_second_video, extent_at_rate, video_files
 from cocon.own.partners.observed import with_own_files
 from cocon.own.partners.offsets import Offsets
@@ -127,10 +128,12 @@ def _describe_lacking(view: str, listing: Untrimmed) -> str:
 
 
 def _doubts_about_signals(view: str, settings: FolderDataset, listing: Untrimmed) -> list[str]:
-    other_forms = defaultdict(list)
-    for path in _files_left_out(view, settings, listing):
-        if path.suffix.lower() in readable_suffixes():
-            other_forms[unfiltered_stem(path)].append(path)
+    readable = [
+        path
+        for path in _files_left_out(view, settings, listing)
+        if path.suffix.lower() in readable_suffixes()
+    ]
+    other_forms = grouped(readable, unfiltered_stem)
     paths_by_doubt = defaultdict(list)
     for recording, file in listing.observed[view].files.items():
         siblings = [other.files[recording] for other in listing.observed.values() if recording in other.files]
@@ -138,7 +141,7 @@ def _doubts_about_signals(view: str, settings: FolderDataset, listing: Untrimmed
             *file.doubts(),
             *doubts_about_columns(file),
             *_doubts_about_alignment(view, file, siblings),
-            *_doubts_about_forms(file, other_forms[unfiltered_stem(file.path)]),
+            *_doubts_about_forms(file, other_forms.get(unfiltered_stem(file.path), [])),
         ):
             paths_by_doubt[doubt].append(str(file.path))
     warnings = [f"{listed(paths, 2, quoted=False)}: {doubt}" for doubt, paths in paths_by_doubt.items()]

@@ -5,7 +5,7 @@ The ledger keeps the choice, so that new and corrected rows repeat no pretrainin
 which of this time is tested: the delivered classifier learns from all of it.
 """
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
@@ -14,6 +14,7 @@ from cocon.datasets.chunks import STRETCH, range_id
 from cocon.datasets.known.ledger import knows_its_files
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.datasets.splits import sorted_by_hash
+from cocon.grouping import grouped, lists_by_key
 from cocon.own.known.set_aside import last_choice
 from cocon.own.split.contents import Contents
 from cocon.own.split.dealing import TEST_ONE_IN
@@ -88,9 +89,7 @@ class _Chooser:
     ) -> None:
         self._remembers = knows_its_files(settings)
         self._recordings = {name: recording for name, recording in recordings.items() if recording.extent}
-        self._events: dict[str, list[Event]] = defaultdict(list)
-        for event in events:
-            self._events[event.recording].append(event)
+        self._events = grouped(events, lambda event: event.recording)
         self._classes = _count(events)
         videos = [recording.video for recording in self._recordings.values()]
         self._family_of = dict(zip(self._recordings, Contents(settings, videos).families, strict=True))
@@ -99,9 +98,8 @@ class _Chooser:
     def _find_groups(self, settings: FolderDataset) -> list[_Part]:
         """Return the groups in a pseudo-random order. The only annotated one is divided into its families."""
         rows = rows_of(self._recordings.values())
-        names = defaultdict(list)
-        for row, group in zip(rows, joined_groups(rows, Contents(settings, rows)), strict=True):
-            names[row.id].append(group)
+        groups_of_rows = joined_groups(rows, Contents(settings, rows))
+        names = lists_by_key((row.id, group) for row, group in zip(rows, groups_of_rows, strict=True))
         groups = _grouped(names, connected(names.values()))
         candidates = list(filter(self._has_annotation, groups)) or groups
         if len(candidates) == 1:
@@ -173,7 +171,7 @@ class _Chooser:
         for name in sorted(names):
             recording = self._recordings.get(name)
             if recording and recording.extent and length(recording.extent) >= _SHORTEST:
-                spans = [Span(row.start, row.end) for row in self._events[name]] or [recording.extent]
+                spans = [Span(row.start, row.end) for row in self._events.get(name, [])] or [recording.extent]
                 start = min(span.start for span in spans)
                 seconds = (max(span.end for span in spans) - start) / TEST_ONE_IN
                 quarter = Span(start + number * seconds, start + (number + 1) * seconds)
@@ -235,13 +233,13 @@ class _Chooser:
         return _count(
             event
             for recording, start, end in map(range_of, {*ids, *self.relatives(ids)})
-            for event in self._events[recording]
+            for event in self._events.get(recording, [])
             if start - MARGIN <= event.start and event.end <= end + MARGIN
         )
 
     def _events_in(self, name: str) -> list[Event]:
         recording, start, end = range_of(name)
-        return [event for event in self._events[recording] if event.start < end and start < event.end]
+        return [event for event in self._events.get(recording, []) if event.start < end and start < event.end]
 
     def _has_annotation(self, group: _Part) -> bool:
         return any(map(self.is_annotated, group))
@@ -264,7 +262,4 @@ def _recordings_in(ids: Iterable[str]) -> set[str]:
 
 
 def _grouped(names: Iterable[str], keys: Iterable[int]) -> list[_Part]:
-    members = defaultdict(set)
-    for name, key in zip(names, keys, strict=True):
-        members[key].add(name)
-    return list(map(frozenset, members.values()))
+    return list(map(frozenset, lists_by_key(zip(keys, names, strict=True)).values()))

@@ -8,7 +8,6 @@ quarter, and at least three.
 import contextlib
 import math
 import statistics
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache, partial
 from itertools import islice, pairwise
@@ -18,6 +17,7 @@ from typing import NamedTuple
 import numpy as np
 
 from cocon.files.measurements import measured
+from cocon.grouping import grouped
 from cocon.registry.protocols import STEP
 from cocon.shards.format import FileState
 from cocon.signals.recordings import signal_at
@@ -50,9 +50,7 @@ class TimeStep(NamedTuple):
 
 def time_step_of(events: Sequence[Event], frame: float) -> TimeStep:
     """Return the usual step or, for quick events, a whole number of frames of ``frame`` seconds."""
-    by_class: dict[str, list[Event]] = defaultdict(list)
-    for event in sorted(events):
-        by_class[event.label].append(event)
+    by_class = grouped(sorted(events), lambda event: event.label)
     pauses = {(event.recording, event.start, event.end) for event in by_class.pop(NONE, ())}
     edges = _edges_of_excerpts(events)
     needs = [need for class_events in by_class.values() for need in _needs(class_events, pauses, edges)]

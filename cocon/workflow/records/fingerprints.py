@@ -22,6 +22,7 @@ from cocon.datasets.manifest import Video
 from cocon.files import measurements
 from cocon.files.sampled_hash import is_sampled_whole, whole_hash
 from cocon.files.videos import is_elsewhere
+from cocon.grouping import grouped
 from cocon.shards.format import UNKNOWN, FileState
 from cocon.text.messages import report
 from cocon.video.precomputed import pictures_of
@@ -108,9 +109,7 @@ class Fingerprints:
         """Return today's notes on the files that do not have their noted size and time, by id."""
         if not paths:
             return {}
-        ids_by_path = defaultdict(list)
-        for video_id, path in paths.items():
-            ids_by_path[path].append(video_id)
+        ids_by_path = grouped(paths, lambda video_id: paths[video_id])
         versions = {path: self._versions(origin, ids) for path, ids in ids_by_path.items()}
         _say_if_long(on_disk[path].size for path, noted in versions.items() if noted)
         # An edit that keeps their sizes does not come to all files at once, as a copy does.

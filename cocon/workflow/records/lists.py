@@ -9,7 +9,6 @@ import contextlib
 import gc
 import logging
 import os
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
@@ -47,6 +46,7 @@ from cocon.datasets.splits import (
 )
 from cocon.errors import CoConError
 from cocon.files.videos import is_elsewhere
+from cocon.grouping import grouped
 from cocon.registry.views import view_named
 from cocon.shards import Shard
 from cocon.shards.format import UNKNOWN, FileState
@@ -166,10 +166,7 @@ class VideoLists:
         return [video.id for video in videos]
 
     def _group_gone(self, dataset: str) -> dict[int, list[Video]]:
-        by_shard = defaultdict(list)
-        for video in self.gone(dataset):
-            by_shard[video.shard(self.config.datasets[dataset].shards)].append(video)
-        return by_shard
+        return grouped(self.gone(dataset), lambda video: video.shard(self.config.datasets[dataset].shards))
 
     def use_current_roles(self, dataset: str) -> None:
         """Pretrain on today's training videos, even where a round of labelling keeps former ones."""

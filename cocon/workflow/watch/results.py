@@ -9,10 +9,10 @@ from typing import Any
 from cocon.config.sweeps import without_variant
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CoConError
-from cocon.evaluation.accuracy_table import grouped
 from cocon.evaluation.gate import Gate
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.summary import read_results, read_summary
+from cocon.grouping import grouped
 from cocon.workflow.watch.journal import Entry, Run
 
 #: The rules whose jobs write one row of metrics, and those that write the final tables.

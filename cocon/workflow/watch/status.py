@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.evaluation.accuracy_table import grouped
+from cocon.grouping import grouped
 from cocon.registry.rules import RunStage, rule_named
 from cocon.workflow.watch.job_logs import epoch_in, position_in
 from cocon.workflow.watch.journal import Entry, Run, State
