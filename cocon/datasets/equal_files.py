@@ -6,7 +6,7 @@ Videos that only look the same are a matter of the audit, see :mod:`cocon.datase
 
 import logging
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from cocon.datasets.identity import fingerprint_of
@@ -64,7 +64,9 @@ def counted_once(chosen: Sequence[Video], manifest: Sequence[Video]) -> list[Vid
     if not any(video.copy_of for video in manifest) or _needs_contradicted(manifest):
         return list(chosen)
     contradicted = _contradicted(manifest)
-    return [copies[0] for original, copies in _by_original(chosen).items() if original not in contradicted]
+    return [
+        copies[0] for original, copies in grouped(chosen, original_of).items() if original not in contradicted
+    ]
 
 
 def labels_counted_once(
@@ -95,7 +97,7 @@ def left_out_copies(manifest: Sequence[Video]) -> tuple[list[Video], list[Video]
         return [], []
     contradicted = _contradicted(manifest)
     repeated = []
-    for original, copies in _by_original(_used(manifest)).items():
+    for original, copies in grouped(_used(manifest), original_of).items():
         roles = [video.splits for video in copies]
         if original not in contradicted:
             repeated += [video for number, video in enumerate(copies) if video.splits in roles[:number]]
@@ -133,15 +135,11 @@ def _used(manifest: Sequence[Video]) -> list[Video]:
     return [video for video in manifest if video.label and any(video.splits.values())]
 
 
-def _by_original(videos: Iterable[Video]) -> dict[str, list[Video]]:
-    return grouped(videos, original_of)
-
-
 def _contradicted(manifest: Sequence[Video]) -> dict[str, list[Video]]:
     """Return the videos of each file that has several labels."""
     return {
         original: copies
-        for original, copies in _by_original(_used(manifest)).items()
+        for original, copies in grouped(_used(manifest), original_of).items()
         if len({video.label for video in copies}) > 1
     }
 

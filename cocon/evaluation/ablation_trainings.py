@@ -59,10 +59,8 @@ def trainings_in(logs_by_variant: Mapping[str, Sequence[Path]]) -> dict[str, lis
         logs_by_variant: by the label of a variant, or by "" without a sweep, the files
             ``<pretraining>/log.jsonl`` and ``stage1/<view>.log.jsonl``. Those that do not exist are left out.
     """
-    users: dict[Path, list[str]] = defaultdict(list)
-    for label, logs in logs_by_variant.items():
-        for log in filter(Path.is_file, logs):
-            users[log].append(label)
+    pairs = ((log, label) for label, logs in logs_by_variant.items() for log in logs)
+    users = lists_by_key((log, label) for log, label in pairs if log.is_file())
 
     def name_of(log: Path) -> str:
         words = [label.split() for label in users[log]]

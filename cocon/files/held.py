@@ -5,7 +5,7 @@ import os
 import shutil
 import tempfile
 import weakref
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 
 from cocon import system
@@ -51,8 +51,7 @@ class HeldFiles:
         return _Paths(self, names)
 
     def _copied(self, name: str) -> Path:
-        folder = Path(tempfile.mkdtemp(prefix="cocon-held-"))
-        weakref.finalize(self, _remove, folder, os.getpid())
+        folder, _ = temporary_folder_of(self, "cocon-held-")
         copy = folder / Path(name).name
         with atomic_path(copy) as temporary, temporary.open("wb") as file:
             while block := system.read_at(self._descriptors[name], _BLOCK_BYTES, file.tell()):
@@ -73,6 +72,12 @@ class _Paths(Mapping[str, Path]):
 
     def __len__(self) -> int:
         return len(self._names)
+
+
+def temporary_folder_of(owner: object, prefix: str) -> tuple[Path, Callable[[], object]]:
+    """Return a new folder that is removed with its owner, and a function that removes it earlier."""
+    folder = Path(tempfile.mkdtemp(prefix=prefix))
+    return folder, weakref.finalize(owner, _remove, folder, os.getpid())
 
 
 def _remove(folder: Path, process: int) -> None:

@@ -19,6 +19,7 @@ from cocon.report.signal_pictures import aspect_of_curves, curves, stacked_skele
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard
 from cocon.signals.sketch import Sketch
+from cocon.text.pages import render_page
 from cocon.text.terminal import printable
 from cocon.video.source import for_browser
 
@@ -63,7 +64,12 @@ def write_page(
         clips = [_drawn_clip(video, shards, path.parent) for video in videos]
     migration = script_for_labels(title, path)
     text = render_page(
-        "label.html.jinja", title=printable(title), clips=clips, data=data, migration=migration
+        "cocon.labelling",
+        "label.html.jinja",
+        title=printable(title),
+        clips=clips,
+        data=data,
+        migration=migration,
     )
     write_text(path, text)
 
@@ -80,15 +86,6 @@ def shared_data(title: str, table: LabelTable) -> dict[str, Any]:
         "constant": {PROJECT: table.project},
         "unreadable": sorted(EMPTY),
     }
-
-
-def render_page(template: str, **values: Any) -> str:
-    """Return a template of ``assets/`` as HTML, with its styles and scripts inside; values are escaped."""
-    from jinja2 import Environment, PackageLoader
-
-    loader = PackageLoader("cocon.labelling", "assets")
-    environment = Environment(loader=loader, autoescape=True, trim_blocks=True, keep_trailing_newline=True)
-    return environment.get_template(template).render(values)
 
 
 def _clip(video: Video, shards: ShardSet, folder: Path) -> dict[str, Any]:

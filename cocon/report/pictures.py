@@ -56,6 +56,13 @@ def fit(image_HWC: np.ndarray, height: int) -> np.ndarray:
     return scaled.reshape(height, width, image_HWC.shape[2])  # OpenCV drops the axis of a single channel
 
 
+def with_long_side(image_HW3: np.ndarray, pixels: int) -> np.ndarray:
+    """Scale a picture so that its longer side has this length, keeping its proportions."""
+    scale = pixels / max(image_HW3.shape[:2])
+    size = [max(1, round(side * scale)) for side in image_HW3.shape[1::-1]]
+    return cv2.resize(image_HW3, size, interpolation=cv2.INTER_AREA)
+
+
 def grey_to_rgb(image_HWC: np.ndarray) -> np.ndarray:
     """Return a picture of three equal channels, each the mean of the given ones."""
     return np.repeat(image_HWC.mean(axis=2, keepdims=True).round().astype(np.uint8), 3, axis=2)

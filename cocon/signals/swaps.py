@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from cocon.grouping import grouped
 from cocon.signals.body import length
 from cocon.signals.signal import Signal
 
@@ -63,10 +64,9 @@ def repair_swaps(signal: Signal) -> Signal:
 
 def _animals(signal: Signal) -> np.ndarray:
     """Return the points of the largest group of individuals that have the same body parts, (A, K)."""
-    groups: dict[frozenset[str], list[list[int]]] = {}
-    for points in signal.points_by_individual().values():
-        groups.setdefault(frozenset(points), []).append([points[name] for name in sorted(points)])
-    return np.array(max(groups.values(), key=len))
+    individuals = signal.points_by_individual().values()
+    alike = max(grouped(individuals, frozenset).values(), key=len)
+    return np.array([[points[name] for name in sorted(points)] for points in alike])
 
 
 def _sampled_frames(signal: Signal) -> np.ndarray:

@@ -11,6 +11,7 @@ from cocon.files.written import replacing
 from cocon.grouping import grouped
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.signal_player import played
+from cocon.text.pages import render_page
 from cocon.text.terminal import printable
 from cocon.text.times import timestamp
 from cocon.timelines.prediction.scores import NONE, Segment
@@ -35,8 +36,6 @@ def write_page(path: Path, *results: Result) -> None:
     The results are that of one video, or those of its persons. Tracks and channels are stored in the page,
     and drawn on the video, beside it or in its place.
     """
-    from jinja2 import Environment, PackageLoader
-
     from cocon.timelines.annotations import subtitles
 
     segments = [segment for result in results for segment in _named_segments(result)]
@@ -56,22 +55,20 @@ def write_page(path: Path, *results: Result) -> None:
         for number, label in enumerate(labels)
     ]
     has_video = all(file.path.absolute() != result.path for file in result.signals.values())
-    page = (
-        Environment(loader=PackageLoader(__package__, "assets"), autoescape=True, trim_blocks=True)
-        .get_template("timeline.html.jinja")
-        .render(
-            name=printable(result.path.name if footage.is_file else result.video),
-            parts=_video_sources(footage, path.parent) if has_video else [{"start": 0, "offset": 0}],
-            has_video=has_video,
-            signals=played(result, begin, end),
-            region=footage.region,
-            begin=begin,
-            length=max(end - begin, 1e-3),
-            lanes=lanes,
-            warnings=list(map(printable, _warnings(results))),
-            point=subtitles.POINT_SHOWN,
-            clock=clock,
-        )
+    page = render_page(
+        __package__,
+        "timeline.html.jinja",
+        name=printable(result.path.name if footage.is_file else result.video),
+        parts=_video_sources(footage, path.parent) if has_video else [{"start": 0, "offset": 0}],
+        has_video=has_video,
+        signals=played(result, begin, end),
+        region=footage.region,
+        begin=begin,
+        length=max(end - begin, 1e-3),
+        lanes=lanes,
+        warnings=list(map(printable, _warnings(results))),
+        point=subtitles.POINT_SHOWN,
+        clock=clock,
     )
     write_text(path, page)
 

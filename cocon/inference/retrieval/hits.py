@@ -1,13 +1,9 @@
 """Saves the results of a search as a table, or as a page of thumbnails."""
 
-import base64
 import contextlib
 import os
 from collections.abc import Iterable, Sequence
-from importlib.resources import files
 from pathlib import Path
-
-import cv2
 
 from cocon import system
 from cocon.errors import ConfigError
@@ -16,6 +12,8 @@ from cocon.files.written import replacing
 from cocon.inference.outputs.results import write_table
 from cocon.inference.outputs.timeline_files import clock
 from cocon.inference.retrieval.index import Hit
+from cocon.report.pictures import jpeg_uri, with_long_side
+from cocon.text.pages import render_page
 from cocon.text.terminal import printable
 from cocon.video import Span, VideoError, open_video
 from cocon.video.reading import current_reading
@@ -60,8 +58,6 @@ def write_page(path: Path, query: str, hits: Sequence[Hit]) -> None:
         query: what was searched for.
         hits: the results, best first.
     """
-    from jinja2 import Environment
-
     results = []
     for hit in hits:
         file, offset = for_browser(Path(hit.video), hit.start)
@@ -74,22 +70,17 @@ def write_page(path: Path, query: str, hits: Sequence[Hit]) -> None:
                 **hit._asdict(),
             }
         )
-    template = files(__package__).joinpath("assets", "search.html.jinja").read_text(encoding="utf-8")
-    page = Environment(autoescape=True, trim_blocks=True).from_string(template)
-    write_text(path, page.render(query=printable(query), results=results, clock=clock))
+    page = render_page(__package__, "search.html.jinja", query=printable(query), results=results, clock=clock)
+    write_text(path, page)
 
 
 def _thumbnails(hit: Hit) -> list[str]:
-    """Return a hit's thumbnails as base64-encoded JPEG, or none if the video cannot be read."""
+    """Return a hit's thumbnails as JPEG data URIs, or none if the video cannot be read."""
     pictures = []
     for place in _PLACES:
         span = Span(hit.start + place * (hit.end - hit.start), hit.end)
         with contextlib.suppress(VideoError, StopIteration):
             with open_video(Path(hit.video), span, as_displayed=True) as video:
                 frame_HWC = next(iter(video))
-            scale = _SIDE / max(frame_HWC.shape[:2])
-            size = [max(1, round(side * scale)) for side in frame_HWC.shape[1::-1]]
-            small_HWC = cv2.resize(frame_HWC, size, interpolation=cv2.INTER_AREA)
-            _, jpeg = cv2.imencode(".jpg", small_HWC[..., ::-1])
-            pictures.append(base64.b64encode(jpeg.tobytes()).decode())
+            pictures.append(jpeg_uri(with_long_side(frame_HWC, _SIDE), 95))
     return pictures

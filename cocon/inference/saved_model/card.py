@@ -271,7 +271,9 @@ def _networks(config: ModelConfig, views: Sequence[str], networks: Sequence[Netw
     rows += [(f"the {kind} of {view}", view, "part of this model") for view in encoded]
     rows += [(f"the encoders of {name}", name, "part of this model") for name in config.signals_of_recordings]
     read = stored_views(views, config.clip.model_copy(update={"framing": "centre"}))
-    for (title, licence), same in _grouped(networks).items():
+    # Masks and poses may share a network.
+    by_network = lists_by_key(((network.title, network.licence), network.view) for network in networks)
+    for (title, licence), same in by_network.items():
         purposes = [view if view in read else f"{view}, which the crops follow" for view in same]
         rows.append((title, "; ".join(purposes), licence))
     for view in stored_views(views, config.clip):
@@ -285,11 +287,6 @@ def _networks(config: ModelConfig, views: Sequence[str], networks: Sequence[Netw
             "`cocon model --bundle model --output FOLDER` writes a bundle."
         )
     return text
-
-
-def _grouped(networks: Sequence[Network]) -> dict[tuple[str, str], list[str]]:
-    """Return the views of each network, by its title and licence. Masks and poses may share one."""
-    return lists_by_key(((network.title, network.licence), network.view) for network in networks)
 
 
 def _origin(view: str, config: ModelConfig, training: str) -> str:

@@ -1,10 +1,7 @@
 """A model that does not depend on the folder that it came from."""
 
 import os
-import shutil
-import tempfile
 import threading
-import weakref
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager
 from pathlib import Path
@@ -12,6 +9,7 @@ from typing import Any, Self
 
 from cocon.files import full_disk_named
 from cocon.files.folders import unmixed
+from cocon.files.held import temporary_folder_of
 from cocon.inference.saved_model.config import CARD, NAME, read_config
 from cocon.inference.saved_model.load import Model
 from cocon.inference.saved_model.onnx_files import onnx_names
@@ -83,8 +81,7 @@ class ModelCopy:
 
     def _written(self) -> tuple[Path, Callable[[], object]]:
         """Write a temporary folder. Return it, and a function that removes it before this object ends."""
-        folder = Path(tempfile.mkdtemp(prefix="cocon-model-"))
-        remove = weakref.finalize(self, _remove, folder, os.getpid())
+        folder, remove = temporary_folder_of(self, "cocon-model-")
         for name, content in self.files.items():
             with full_disk_named(folder / name):
                 (folder / name).write_bytes(content)
@@ -100,8 +97,3 @@ def _contents(folder: Path) -> dict[str, bytes]:
 
 def _names_in(folder: Path) -> set[str]:
     return {path.name for path in folder.glob("*")}
-
-
-def _remove(folder: Path, process: int) -> None:
-    if process == os.getpid():  # a forked process shares its parent's
-        shutil.rmtree(folder, ignore_errors=True)

@@ -10,10 +10,11 @@ from cocon.files import write_text
 from cocon.grouping import lists_by_key
 from cocon.labelling.events.excerpts import Excerpt
 from cocon.labelling.events.playback import prepare_playback
-from cocon.labelling.page import render_page, shared_data
+from cocon.labelling.page import shared_data
 from cocon.migrations.browser_answers import script_for_marks
 from cocon.own.tables.columns import CARRIED
 from cocon.own.tables.label_table import LabelTable
+from cocon.text.pages import render_page
 from cocon.text.terminal import printable
 from cocon.text.words import natural_key
 from cocon.timelines.annotations import NONE
@@ -65,7 +66,10 @@ def write_marking_page(
     }
     data["columns"].append(CARRIED)
     migration = script_for_marks(shards)
-    write_text(path, render_page("mark.html.jinja", title=printable(title), data=data, migration=migration))
+    text = render_page(
+        "cocon.labelling", "mark.html.jinja", title=printable(title), data=data, migration=migration
+    )
+    write_text(path, text)
 
 
 def _in_frames(excerpt: Excerpt, times_F: np.ndarray) -> dict[str, Any]:

@@ -77,7 +77,7 @@ def differences(one: Iterable[Answer], other: Iterable[Answer]) -> Ranges:
     others = _by_label(other)
     differing: dict[str, list[Range]] = defaultdict(list)
     for item, label in ones.keys() | others.keys():
-        sides = ones[item, label], others[item, label]
+        sides = ones.get((item, label), set()), others.get((item, label), set())
         first, second = map(_merged, sides)
         for ranges, rest in ((first, second), (second, first)):
             parts = (part for whole in ranges for part in _outside(whole, rest))
@@ -112,12 +112,8 @@ def within(answers: Iterable[Answer], ranges: Ranges) -> list[Answer]:
 
 
 def _by_label(answers: Iterable[Answer]) -> dict[tuple[str, str], set[Range]]:
-    ranges = defaultdict(set)
-    for answer in answers:
-        for mark in answer.marks:
-            if mark.label:
-                ranges[answer.item, mark.label].add(mark[:2])
-    return ranges
+    marks = [(answer.item, mark) for answer in answers for mark in answer.marks if mark.label]
+    return sets_by_key(((item, mark.label), mark[:2]) for item, mark in marks)
 
 
 def _merged(ranges: Iterable[Range]) -> list[Range]:

@@ -2,7 +2,6 @@
 
 import logging
 import os
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from functools import cache, partial
@@ -12,6 +11,7 @@ from cocon.datasets.label_sets import class_named, labels_in
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.files.folders import shared_parts
+from cocon.grouping import sets_by_key
 from cocon.own.labels.cells import class_in_cell
 from cocon.text.terminal import printable
 from cocon.text.words import listed
@@ -141,9 +141,8 @@ def _class_folders(videos: Sequence[Video], classes: Collection[str]) -> list[Pa
     own_folders = {_folder_of(video) for video in videos if not video.origin}
     all_levels = {folder for nearest in own_folders for folder in (nearest, *nearest.parents)}
     named = {folder for folder in all_levels if class_of(folder.name)}
-    classes_by_parent = defaultdict(set)
-    for folder in named:
-        classes_by_parent[folder.parent].add(class_of(folder.name))
+    classes_by_parent = sets_by_key((folder.parent, class_of(folder.name)) for folder in named)
+    parents = {parent for parent, names in classes_by_parent.items() if len(names) > 1}
     # The videos of a table are elsewhere, whatever their paths are.
     top = None if any(video.origin for video in videos) else Path(*shared_parts(own_folders))
     enclosing = {parent for folder in named for parent in folder.parents}
@@ -154,7 +153,7 @@ def _class_folders(videos: Sequence[Video], classes: Collection[str]) -> list[Pa
         given = Path(os.path.abspath(typed))
         if typed.name == given.name and given != top and given not in enclosing:
             yield given
-        yield from (folder for folder in (given, *given.parents) if len(classes_by_parent[folder.parent]) > 1)
+        yield from (folder for folder in (given, *given.parents) if folder.parent in parents)
 
     def class_folder(video: Video) -> Path | None:
         return next((folder for folder in candidates(video) if folder in named), None)

@@ -84,13 +84,12 @@ class Annotated:
             folds: whether to divide the time into folds. Otherwise all of it is fold 0.
             step: seconds between the time steps of the tracks.
         """
-        rows_by_recording = grouped(rows, lambda row: row.recording)
 
         offset = 0.0
         offsets = {}
         moved: list[Track] = []
         known: list[tuple[Stretch, Event]] = []
-        for recording, recording_rows in rows_by_recording.items():
+        for recording, recording_rows in grouped(rows, lambda row: row.recording).items():
             offsets[recording] = offset
             spans_R2 = np.array([(row.start, row.end) for row in recording_rows])
             watched_K2 = merged(spans_R2, _TOLERATED_GAP_SECONDS) + offset

@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 
+from cocon.grouping import lists_by_key
 from cocon.report.inputs import Inputs, Lead, Missing, Values
 from cocon.timelines.motifs.result import NO_ACCURACY, Bout, Motif, Motifs, current_motifs
 from cocon.timelines.report.animations import animate
@@ -54,10 +55,8 @@ def choose_examples(motif: Motif) -> list[Bout]:
 
 def _animated_examples(inputs: Inputs, motifs: Motifs, missing: Missing) -> dict[str, list[Values]]:
     """Return the examples by the name of their motif. Each recording is read once."""
-    wanted: dict[str, list[tuple[str, Bout]]] = defaultdict(list)
-    for motif in motifs.motifs:
-        for bout in choose_examples(motif):
-            wanted[bout.recording].append((motif.name, bout))
+    examples = ((motif.name, bout) for motif in motifs.motifs for bout in choose_examples(motif))
+    wanted = lists_by_key((bout.recording, (name, bout)) for name, bout in examples)
     examples: dict[str, list[Values]] = {name: [] for name in motifs.classes}
     for recording, bouts in sorted(wanted.items()):
         spans = [_shown_span(bout, motifs) for _, bout in bouts]
