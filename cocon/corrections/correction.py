@@ -1,11 +1,14 @@
 """What a correction is: a mended fault, and a test of whether it has touched a stored result."""
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from cocon.config.schema import Config, Dataset
+from cocon.datasets.manifest import Video, read_manifest
+from cocon.errors import CoConError
 from cocon.migrations.releases import number
 
 
@@ -32,6 +35,13 @@ class StoredResult:
     def path(self) -> Path:
         """The result's file or folder. A shard in a bucket is not there."""
         return self.config.results / self.dataset / self.name
+
+    def listed_videos(self) -> dict[str, Video]:
+        """Return the videos of the last run by id; none if their table is lost."""
+        with suppress(CoConError):
+            videos = read_manifest(self.config.results / self.dataset / "manifest.csv")
+            return {video.id: video for video in videos}
+        return {}
 
     @property
     def section(self) -> Dataset:

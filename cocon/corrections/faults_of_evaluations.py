@@ -10,8 +10,7 @@ from cocon.config.keys_read import mirror_settings
 from cocon.config.schema import Finetune, Recipe
 from cocon.corrections.correction import Correction, StoredResult
 from cocon.datasets.label_counts import are_unequal
-from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, read_manifest
-from cocon.errors import CoConError
+from cocon.datasets.manifest import TEST, TRAIN, VALIDATION
 from cocon.files.checked import read_object
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLES, view_named
@@ -68,13 +67,6 @@ def _version(result: StoredResult) -> int:
     return int(result.made_with.get("version", 1))
 
 
-def _videos(result: StoredResult) -> list[Video]:
-    """Return the videos of a result's data set; none if the manifest has to be made again anyway."""
-    with suppress(CoConError):
-        return list(read_manifest(result.config.results / result.dataset / "manifest.csv"))
-    return []
-
-
 def _json_of(result: StoredResult, name: str = "") -> dict[str, Any]:
     """Return the content of a result, or of a file in its folder; nothing if that is missing or damaged."""
     with suppress(OSError, ValueError):
@@ -110,7 +102,9 @@ def _is_unbalanced_fine_tuning(result: StoredResult) -> bool:
         return False
     if not result.made_with.get("evaluation.legacy_classifier", result.began_before("0.15.0")):
         return False
-    labels = (video.label for video in _videos(result) if video.splits.get(tuning.split) == TRAIN)
+    labels = (
+        video.label for video in result.listed_videos().values() if video.splits.get(tuning.split) == TRAIN
+    )
     return are_unequal(Counter(filter(None, labels)).values())
 
 
@@ -130,7 +124,9 @@ def _has_narrow_intervals(result: StoredResult) -> bool:
         ignores_groups = is_ablation and _version(result) < _ABLATION_WITH_GROUPS
     if not ignores_groups:
         return False
-    tested = [video for video in _videos(result) if {TEST, VALIDATION} & {*video.splits.values()}]
+    tested = [
+        video for video in result.listed_videos().values() if {TEST, VALIDATION} & {*video.splits.values()}
+    ]
     sizes = Counter(video.group for video in tested if video.group)
     return max(sizes.values(), default=0) > 1
 

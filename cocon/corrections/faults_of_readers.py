@@ -18,10 +18,10 @@ from cocon.corrections.correction import Correction, StoredResult
 from cocon.corrections.readers_listing import project_of
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import Video, read_manifest
+from cocon.datasets.manifest import Video
 from cocon.datasets.observed_files import ObservedFiles
 from cocon.datasets.precomputed import sampled_placements, with_precomputed
-from cocon.errors import CoConError, DatasetError, ShardError
+from cocon.errors import DatasetError, ShardError
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
@@ -61,16 +61,8 @@ def videos_of_shard(result: StoredResult) -> list[Video]:
     """Return today's videos of a shard's number, without those that have come since the last run."""
     shard = int(Path(result.name).stem)
     videos = [video for video in todays_listing(result).stored if video.shard(result.section.shards) == shard]
-    listed = _in_manifest(result) if result.section.form == CLIPS else rows_of_shard(result)
+    listed = result.listed_videos() if result.section.form == CLIPS else rows_of_shard(result)
     return [video for video in videos if video.id in listed or not listed]
-
-
-def _in_manifest(result: StoredResult) -> dict[str, Video]:
-    """Return the videos of the last run by id; none if their table is lost."""
-    with contextlib.suppress(CoConError):
-        videos = read_manifest(result.config.results / result.dataset / "manifest.csv")
-        return {video.id: video for video in videos}
-    return {}
 
 
 def _stored_signals(result: StoredResult) -> tuple[SignalShard, ObservedFiles] | None:
@@ -115,7 +107,7 @@ def _has_misread_signals(result: StoredResult) -> bool:
         return False
     shard, (files, _) = stored
     if result.section.form == CLIPS:
-        clips = _in_manifest(result).keys() & {video.id for video in todays_listing(result).videos}
+        clips = result.listed_videos().keys() & {video.id for video in todays_listing(result).videos}
         if not clips.isdisjoint(files.keys() ^ shard.videos.keys()):
             return True
     has_skeletons_changed = _has_misread_skeletons(result)  # they have a reason of their own
@@ -191,7 +183,7 @@ def _has_shifted_ranges(result: StoredResult) -> bool:
         videos = todays_listing(result).videos
     else:
         return False
-    former = _in_manifest(result)
+    former = result.listed_videos()
     spans = [(video.span, former[video.id].span) for video in videos if video.id in former]
     return any(now and then and abs(now.start - then.start) > _SAME_TIME for now, then in spans)
 

@@ -43,9 +43,8 @@ def account_for_files(config: Config, name: str) -> str:
     listing = listing_of(section)
     copies = _copies(config.results / name / "manifest.csv")
     unused: dict[Path, _Unused] = {}
-    for entry in (*_damaged(config, name, listing), *_set_aside(section, listing), *copies):
-        unused.setdefault(entry.file, entry)
-    for entry in _unlisted(section, listing, config.results):
+    unlisted = _unlisted(section, listing, config.results)
+    for entry in (*_damaged(config, name, listing), *_set_aside(section, listing), *copies, *unlisted):
         unused.setdefault(entry.file, entry)
 
     table = config.results / name / _FILE

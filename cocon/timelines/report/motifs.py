@@ -55,8 +55,8 @@ def choose_examples(motif: Motif) -> list[Bout]:
 
 def _animated_examples(inputs: Inputs, motifs: Motifs, missing: Missing) -> dict[str, list[Values]]:
     """Return the examples by the name of their motif. Each recording is read once."""
-    examples = ((motif.name, bout) for motif in motifs.motifs for bout in choose_examples(motif))
-    wanted = lists_by_key((bout.recording, (name, bout)) for name, bout in examples)
+    chosen = ((motif.name, bout) for motif in motifs.motifs for bout in choose_examples(motif))
+    wanted = lists_by_key((bout.recording, (name, bout)) for name, bout in chosen)
     examples: dict[str, list[Values]] = {name: [] for name in motifs.classes}
     for recording, bouts in sorted(wanted.items()):
         spans = [_shown_span(bout, motifs) for _, bout in bouts]
