@@ -8,8 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import mean, stdev
 
-from cocon.evaluation.accuracy_table import grouped, rank
+from cocon.evaluation.accuracy_table import rank
 from cocon.evaluation.training_notes import notes_of_training, read_lines
+from cocon.grouping import grouped, lists_by_key
 from cocon.registry.pretrainings import STAGE1, TERMS
 from cocon.text.words import counted, listed
 
@@ -58,10 +59,8 @@ def trainings_in(logs_by_variant: Mapping[str, Sequence[Path]]) -> dict[str, lis
         logs_by_variant: by the label of a variant, or by "" without a sweep, the files
             ``<pretraining>/log.jsonl`` and ``stage1/<view>.log.jsonl``. Those that do not exist are left out.
     """
-    users: dict[Path, list[str]] = defaultdict(list)
-    for label, logs in logs_by_variant.items():
-        for log in filter(Path.is_file, logs):
-            users[log].append(label)
+    pairs = ((log, label) for label, logs in logs_by_variant.items() for log in logs)
+    users = lists_by_key((log, label) for log, label in pairs if log.is_file())
 
     def name_of(log: Path) -> str:
         words = [label.split() for label in users[log]]
@@ -78,10 +77,7 @@ def curves_of(trainings: Mapping[str, Sequence[Path]]) -> list[TrainingCurve]:
     """Return the mean curves of the trainings that :func:`trainings_in` has found."""
     curves = []
     for name, logs in trainings.items():
-        runs: dict[tuple[str, str], list[_Points]] = defaultdict(list)
-        for log in logs:
-            for line, points in _lines_in(log).items():
-                runs[line].append(points)
+        runs = lists_by_key(line for log in logs for line in _lines_in(log).items())
         for measure, view in sorted(runs, key=lambda line: rank("view", line[1]) if line[1] else (-1, "")):
             curves.append(mean_curve(name, measure, view, runs[measure, view]))
     return [curve for curve in curves if curve.steps]

@@ -1,6 +1,5 @@
 """Writes the page on which the events of excerpts are marked. It is one file, and holds the whole table."""
 
-from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -8,12 +7,14 @@ from typing import Any
 import numpy as np
 
 from cocon.files import write_text
+from cocon.grouping import lists_by_key
 from cocon.labelling.events.excerpts import Excerpt
 from cocon.labelling.events.playback import prepare_playback
-from cocon.labelling.page import render_page, shared_data
+from cocon.labelling.page import shared_data
 from cocon.migrations.browser_answers import script_for_marks
 from cocon.own.tables.columns import CARRIED
 from cocon.own.tables.label_table import LabelTable
+from cocon.text.pages import render_page
 from cocon.text.terminal import printable
 from cocon.text.words import natural_key
 from cocon.timelines.annotations import NONE
@@ -65,7 +66,10 @@ def write_marking_page(
     }
     data["columns"].append(CARRIED)
     migration = script_for_marks(shards)
-    write_text(path, render_page("mark.html.jinja", title=printable(title), data=data, migration=migration))
+    text = render_page(
+        "cocon.labelling", "mark.html.jinja", title=printable(title), data=data, migration=migration
+    )
+    write_text(path, text)
 
 
 def _in_frames(excerpt: Excerpt, times_F: np.ndarray) -> dict[str, Any]:
@@ -99,10 +103,9 @@ def _in_frames(excerpt: Excerpt, times_F: np.ndarray) -> dict[str, Any]:
 
 def _classes_overlap(events: Sequence[Event]) -> bool:
     """Return whether the annotation has events that happen at the same time."""
-    spans = defaultdict(list)
-    for event in events:
-        if event.label != NONE:
-            spans[event.recording].append((event.start, event.end))
+    spans = lists_by_key(
+        (event.recording, (event.start, event.end)) for event in events if event.label != NONE
+    )
     total = sum(np.diff(recording).sum() for recording in spans.values())
     union = sum(np.diff(merged(np.array(recording))).sum() for recording in spans.values())
     return bool(total - union > _OVERLAPPING * total)

@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import NamedTuple
 
+from cocon.grouping import sets_by_key
+
 #: Tables have times in milliseconds, so a shorter difference is rounding, s.
 _ROUNDING = 0.0025
 #: A point event that has changed is answered anew together with so much time, s.
@@ -43,10 +45,8 @@ class Answer(NamedTuple):
 
 def as_answers(marks: Iterable[tuple[str, float, Mark]]) -> list[Answer]:
     """Return one answer for the marks of each item and time."""
-    grouped = defaultdict(set)
-    for item, time, mark in marks:
-        grouped[item, time].add(mark)
-    return [Answer(item, time, tuple(sorted(said))) for (item, time), said in grouped.items()]
+    by_answer = sets_by_key(((item, time), mark) for item, time, mark in marks)
+    return [Answer(item, time, tuple(sorted(said))) for (item, time), said in by_answer.items()]
 
 
 def last_of(answers: Iterable[Answer]) -> list[Answer]:
@@ -77,7 +77,7 @@ def differences(one: Iterable[Answer], other: Iterable[Answer]) -> Ranges:
     others = _by_label(other)
     differing: dict[str, list[Range]] = defaultdict(list)
     for item, label in ones.keys() | others.keys():
-        sides = ones[item, label], others[item, label]
+        sides = ones.get((item, label), set()), others.get((item, label), set())
         first, second = map(_merged, sides)
         for ranges, rest in ((first, second), (second, first)):
             parts = (part for whole in ranges for part in _outside(whole, rest))
@@ -112,12 +112,8 @@ def within(answers: Iterable[Answer], ranges: Ranges) -> list[Answer]:
 
 
 def _by_label(answers: Iterable[Answer]) -> dict[tuple[str, str], set[Range]]:
-    ranges = defaultdict(set)
-    for answer in answers:
-        for mark in answer.marks:
-            if mark.label:
-                ranges[answer.item, mark.label].add(mark[:2])
-    return ranges
+    marks = [(answer.item, mark) for answer in answers for mark in answer.marks if mark.label]
+    return sets_by_key(((item, mark.label), mark[:2]) for item, mark in marks)
 
 
 def _merged(ranges: Iterable[Range]) -> list[Range]:
