@@ -15,9 +15,10 @@ from cocon.inference.outputs.results import Results
 from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.load import Model
 from cocon.inference.streams.stream import Window
-from cocon.inference.views.blank import BLANK, PARTLY_BLANK
+from cocon.inference.views.blank import BLANK, MOSTLY_BLANK, PARTLY_BLANK
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.given_frames import GivenFrames
+from cocon.inference.views.windows import Windows
 from cocon.registry.views import MOBILENET
 from cocon.video import open_video
 from tests.inference.project import CLASSES, CLIP, FPS, write_video
@@ -84,6 +85,13 @@ def test_blank_time_has_no_bout_but_counts_for_the_latency(
     assert np.array([segment[:2] for segment in segments]) == pytest.approx(np.array([[2, 4], [4.8, 9]]))
     row = next(row for row in results.summary() if row["label"] == CLASSES[1])
     assert (row["latency"], row["observed_duration"], row["share"]) == pytest.approx((1, 6.2, 1))
+
+
+@pytest.mark.parametrize(("seconds", "reason"), [(4, BLANK), (3, MOSTLY_BLANK), (1, PARTLY_BLANK)])
+def test_the_reason_says_how_much_is_blank(seconds: float, reason: str) -> None:
+    frames_F2 = np.array([[0.0, 1], [1, 2], [2, 3], [3, 4]])
+    windows = Windows("a", "ok", "", frames_F2, np.array([[0.0, 4]]), {"rgb": np.ones((1, 2))})
+    assert windows.without_blank(np.array([[0.0, seconds]])).reason == reason
 
 
 def test_a_stream_answers_a_blank_window_without_a_label(model: Model) -> None:

@@ -11,6 +11,8 @@ from cocon.timelines.classifier.intervals import holding, runs_of
 #: The reason why a readable video has no label, and the remark on one whose blank time is left out.
 BLANK = "the picture is blank"
 PARTLY_BLANK = f"at times {BLANK}"
+#: The reason if something can be seen, but too briefly for any window.
+MOSTLY_BLANK = f"most of the time {BLANK}"
 #: Fewer blank seconds are a flash or a cut, which must not divide a bout.
 _SHORTEST = 0.5
 

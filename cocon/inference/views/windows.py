@@ -9,7 +9,7 @@ import numpy as np
 
 from cocon.data.windows import lie_apart
 from cocon.datasets.manifest import REPAIRED, SKIPPED
-from cocon.inference.views.blank import BLANK, PARTLY_BLANK
+from cocon.inference.views.blank import BLANK, MOSTLY_BLANK, PARTLY_BLANK
 from cocon.signals.sampling import rate_of
 from cocon.text.words import joined_clauses
 from cocon.timelines.classifier.intervals import covered, holding, interpolated, merged
@@ -78,9 +78,11 @@ class Windows:
         is_kept_W = covered(blank_B2, self.times) < np.diff(self.times)[:, 0] / 2
         middles_F = self.frames.mean(1)
         has_window_F = holding(merged(self.times[is_kept_W]), middles_F) >= 0
-        is_kept_F = has_window_F & (holding(blank_B2, middles_F) < 0)
+        is_visible_F = holding(blank_B2, middles_F) < 0
+        is_kept_F = has_window_F & is_visible_F
         if not is_kept_F.any():
-            return Windows(self.id, SKIPPED, joined_clauses(self.reason, BLANK))
+            reason = MOSTLY_BLANK if is_visible_F.any() else BLANK
+            return Windows(self.id, SKIPPED, joined_clauses(self.reason, reason))
         features = {view: x_WD[is_kept_W] for view, x_WD in self.features.items()}
         reason = joined_clauses(self.reason, PARTLY_BLANK)
         return Windows(self.id, REPAIRED, reason, self.frames[is_kept_F], self.times[is_kept_W], features)
