@@ -19,10 +19,12 @@ from cocon import system
 
 log = logging.getLogger(__name__)
 
-#: Errors of flock on Lustre without ``-o flock``, on NFS without lockd, and on some FUSE file systems.
-_UNSUPPORTED = {errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP, errno.ENOTSUP, errno.EINVAL}
 _LOCAL = "cocon-locks"
 _warned: set[int] = set()
+
+
+class _NoLocksError(OSError):
+    """A file system has refused a lock. Lustre, NFS, FUSE and Cray's DVS each have their own errno for it."""
 
 
 @dataclass(frozen=True)
@@ -68,9 +70,7 @@ def hold(path: Path, *, wait: bool) -> Lock | None:
     """
     try:
         return _hold(path, wait)
-    except OSError as error:
-        if error.errno not in _UNSUPPORTED:
-            raise
+    except _NoLocksError as error:
         reason = error.strerror
     name = hashlib.sha256(os.fsencode(os.path.realpath(path))).hexdigest()[:32]
     for folder in _local_folders():
@@ -89,8 +89,10 @@ def _hold(path: Path, wait: bool) -> Lock | None:
         descriptor = _open(path)
         try:
             is_ours = lock_descriptor(descriptor, blocking=wait)
-        except BaseException:
+        except BaseException as error:
             os.close(descriptor)
+            if isinstance(error, OSError):
+                raise _NoLocksError(error.errno, error.strerror) from error
             raise
         if not is_ours:
             os.close(descriptor)

@@ -16,7 +16,7 @@ from cocon.files.locks import hold
 from cocon.machine.gpu import lease
 from cocon.workflow.checks.locks import SHARED, RunLocks
 
-NUMBERS = (errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP)
+NUMBERS = (errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP, errno.EPERM, 524)  # the last is Cray's
 
 
 def test_a_lock_keeps_others_out_until_its_process_dies(tmp_path: Path) -> None:
