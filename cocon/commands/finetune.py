@@ -13,6 +13,7 @@ the way from a guess to 100 %. finetune_probe and linear_sgd are not judged in t
 """
 
 import argparse
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.commands.arguments import EncodedViews, add_device, add_shards
@@ -67,6 +68,7 @@ def run(args: argparse.Namespace) -> None:
 def _train(args: argparse.Namespace) -> None:
     from cocon.evaluation.finetune import FinetuneJob, train_classifier
     from cocon.evaluation.settings import FinetuneSettings
+    from cocon.shards.staging import staged
     from cocon.training.devices import world
 
     job = FinetuneJob(
@@ -85,8 +87,9 @@ def _train(args: argparse.Namespace) -> None:
         validation_role=TEST if args.validation else VALIDATION,
     )
     finetune = train_classifier if args.no_test else PROTOCOLS[args.protocol].load()
-    with world(args.device, args.threads) as process:
-        finetune(job, process.device)
+    disk = job.section.copy_shards_to
+    with world(args.device, args.threads) as process, staged(job.shards, [job.view], disk) as shards:
+        finetune(replace(job, shards=shards), process.device)
 
 
 def _test(args: argparse.Namespace) -> None:

@@ -17,6 +17,7 @@ Epochs within the warm-up are not judged, since an untrained encoder of flow can
 """
 
 import argparse
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.commands.arguments import EncodedViews, add_device, add_shards, warn_if_given
@@ -54,6 +55,7 @@ def run(args: argparse.Namespace) -> None:
         return
     if args.state is None:
         raise ConfigError(f"{args.stage} needs a folder for its unfinished runs", "give --state")
+    from cocon.shards.staging import staged
     from cocon.training.devices import world
     from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 
@@ -74,8 +76,9 @@ def run(args: argparse.Namespace) -> None:
         resume=args.resume,
     )
     job.check()
-    with world(args.device, args.threads) as processes:
-        pretrain(job, processes)
+    disk = job.settings.pretraining.copy_shards_to
+    with world(args.device, args.threads) as processes, staged(job.shards, job.views, disk) as shards:
+        pretrain(replace(job, shards=shards), processes)
 
 
 def _teach(args: argparse.Namespace) -> None:

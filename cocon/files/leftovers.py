@@ -22,14 +22,14 @@ _LEFTOVER = re.compile(r"\.(?P<name>.+)\.(?P<process>\d{1,9})(?:\.tmp(?:\.[^.]+)
 _SCRATCH = re.compile(r"cocon-[a-z]+-(?P<machine>[0-9a-f]{8})-(?P<process>\d{1,9})-\w+")
 
 
-def scratch_prefix(purpose: str) -> str:
-    """Return the prefix of a temporary folder that :func:`clear_scratch` removes after a kill."""
-    return f"cocon-{purpose}-{_machine()}-{os.getpid()}-"
+def scratch_prefix(purpose: str, process: int = 0) -> str:
+    """Return the prefix of a folder that :func:`clear_scratch` removes after this process, or another."""
+    return f"cocon-{purpose}-{_machine()}-{process or os.getpid()}-"
 
 
-def clear_scratch() -> None:
+def clear_scratch(folder: Path | None = None) -> None:
     """Remove the scratch folders of ended processes. Other machines may share ``$TMPDIR``, so theirs stay."""
-    for path in Path(tempfile.gettempdir()).glob("cocon-*"):
+    for path in Path(folder or tempfile.gettempdir()).glob("cocon-*"):
         match = _SCRATCH.fullmatch(path.name)
         if match and match["machine"] == _machine() and not system.is_running(int(match["process"])):
             shutil.rmtree(path, ignore_errors=True)

@@ -41,6 +41,11 @@ class Running(Section):
     cache_megabytes: int = Field(
         1000, ge=0, description="memory for decoded frames, MB, of all workers together; 0: decode every time"
     )
+    copy_shards_to: str = Field(
+        "",
+        description="a folder on the node's own disk, such as $TMPDIR, to which a training first copies its "
+        "shards, if they fit; empty: it reads them where they are",
+    )
     loggers: tuple[Literal["wandb", "mlflow"], ...] = Field(
         (), description="where the curves go in addition to log.jsonl and tensorboard/"
     )
