@@ -4,10 +4,14 @@ Every command draws the same :class:`Bar`. :func:`progress_of` counts the items 
 :class:`Progress` is told how much of some work is done.
 """
 
+import json
 import logging
+import os
 import sys
 import time
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
 from typing import Self, TypeVar
 
 from cocon.text.messages import has_bars, report
@@ -24,6 +28,8 @@ RENDERING = ("rendering", "rendered", "clips")
 WRITING = ("writing", "wrote", "frames")
 #: Seconds between two log lines of a :class:`Progress`.
 _INTERVAL = 30.0
+#: A rule names in this variable the file in which its job keeps its position.
+POSITION = "COCON_POSITION"
 
 
 class Bar:
@@ -106,6 +112,19 @@ class Bar:
         self.close()
 
 
+def note_position(unit: str, done: int, total: int, seconds: float, **speeds: float) -> None:
+    """Tell the run of this job how many epochs, videos or clips are done, and the ``seconds`` of one."""
+    if not (file := os.environ.get(POSITION)):
+        return
+    position = {"unit": unit, "done": done, "total": total, "seconds": seconds, "at": time.time(), **speeds}
+    with suppress(OSError):
+        if done < total:
+            Path(f"{file}.part").write_text(json.dumps(position), encoding="utf-8")
+            os.replace(f"{file}.part", file)
+        else:
+            os.unlink(file)
+
+
 def progress_of(
     items: Iterable[Item], total: int, words: Sequence[str], *, done_before: int = 0, min_step: int = 1
 ) -> Iterator[Item]:
@@ -119,9 +138,12 @@ def progress_of(
         min_step: the smallest number of items between two log lines, except before the last.
     """
     doing, done, unit = words
+    began = time.monotonic()
     with Bar(doing, total, unit, done=done_before) as bar:
         for number, item in enumerate(items, start=done_before + 1):
             bar.show(number)
+            if words == RENDERING:
+                note_position("clip", number, total, (time.monotonic() - began) / (number - done_before))
             if not bar.is_shown and (number == total or number % max(total // 10, min_step) == 0):
                 log.info(f"{done} {number:,} of {total:,} {unit}")
             yield item

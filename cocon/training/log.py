@@ -10,7 +10,7 @@ import torch
 
 from cocon import system
 from cocon.files import write_text
-from cocon.text.progress import Bar
+from cocon.text.progress import Bar, note_position
 from cocon.training.news import as_news
 
 log = logging.getLogger(__name__)
@@ -99,6 +99,10 @@ class Reporter:
         if "data_seconds" in row:
             parts.append(f"data {row['data_seconds']:.1f} s, compute {row['compute_seconds']:.1f} s")
             parts.append(f"{row['clips_per_second']:.1f} clips/s")
+            if not self._silent:
+                seconds = row["data_seconds"] + row["compute_seconds"]
+                speeds = {"clips_per_second": row["clips_per_second"], "waiting": row["data_share"]}
+                note_position("epoch", row["epoch"], epochs, seconds, **speeds)
         self.say(", ".join(parts))
         if row["epoch"] and (accuracies := _beside_untrained(row)):
             self.say(as_news(row["epoch"], epochs, f"a linear probe reaches {', '.join(accuracies)}"))

@@ -9,7 +9,7 @@ from pathlib import Path
 from threading import Lock
 
 from cocon.shards import nobody
-from cocon.text.progress import Bar
+from cocon.text.progress import Bar, note_position
 from cocon.text.terminal import duration, printable
 
 STAGES = ("decode", "inference", "write")
@@ -139,6 +139,7 @@ class ConsoleProgress(Progress):
     def video(self, video_id: str, frames: int, reason: str) -> None:
         """Show a finished video; ``frames`` is 0 if it was skipped."""
         self._done += 1
+        note_position("video", self._done, self._videos, (time.monotonic() - self._began) / self._done)
         self._finished_frames = self._frames
         self._expected = 0
         level = logging.WARNING if reason and not frames else logging.INFO

@@ -63,6 +63,8 @@ DISK_MB = 1000
 CALLS_SRUN = ""
 # The options of `cocon lease` and `cocon launch` for a job that may share its GPU, or needs much of its memory.
 LEASE = "--gpus {resources.gpu} --jobs-per-gpu {resources.jobs_per_gpu} --gpu-mb {resources.gpu_mb}"
+# Begins a command that keeps its position, such as its epoch, in a file beside its log.
+POSITION = "COCON_POSITION={log:q}.position"
 
 
 def resources_of_training(stage):

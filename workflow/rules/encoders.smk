@@ -85,7 +85,7 @@ rule pretrain_stage1:
     message:
         "Pretraining {wildcards.view} of {wildcards.dataset} alone (stage 1){params.seed}"
     shell:
-        "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
+        f"{POSITION} cocon launch --nodes {{params.nodes}} --processes {{params.processes}} --threads {{threads}}"
         f" {LEASE} --"
         " cocon pretrain {params.options:q} --manifest {input.videos:q} --shards {params.shards:q}"
         " --output-dir {params.folder:q} --log {output.curve:q} > {log:q} 2>&1 && {params.record}"
@@ -121,7 +121,7 @@ rule pretrain_stage2:
     message:
         "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining} (stage 2){params.seed}"
     shell:
-        "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
+        f"{POSITION} cocon launch --nodes {{params.nodes}} --processes {{params.processes}} --threads {{threads}}"
         f" {LEASE} --"
         " cocon pretrain {params.options:q} --manifest {input.videos:q} --shards {params.shards:q}"
         " --init {params.init:q} --output-dir {output.encoders:q} --log {output.curve:q} > {log:q} 2>&1"

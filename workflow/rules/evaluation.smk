@@ -92,7 +92,7 @@ rule finetune:
     message:
         "Fine-tuning {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
     shell:
-        f"cocon launch --threads {{threads}} {LEASE} --"
+        f"{POSITION} cocon launch --threads {{threads}} {LEASE} --"
         " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"
         " --view {wildcards.view} --checkpoint {input.encoder:q} --threads {threads}"
         " --no-test --output {output.classifier:q} > {log:q} 2>&1 && {params.record}"

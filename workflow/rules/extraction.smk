@@ -24,7 +24,7 @@ for name, suffix in values.rendering(CONFIG).items():
         message:
             "Rendering the videos of the embedded demo"
         shell:
-            "cocon render {params.options:q} --processes {threads} > {log:q} 2>&1 && {params.record}"
+            f"{POSITION} cocon render {{params.options:q}} --processes {{threads}} > {{log:q}} 2>&1 && {{params.record}}"
 
     # Two persons in a frame: only the comparison of backends needs them.
     rule:
@@ -132,7 +132,7 @@ rule download:
 CODE_FOLDER = code_for_others()
 EXTRACT = (
     "PYTHONPATH={params.code:q}${{PYTHONPATH:+:$PYTHONPATH}}"
-    f" cocon lease {LEASE} -- {{params.python}} -m view_extractors"
+    f" {POSITION} cocon lease {LEASE} -- {{params.python}} -m view_extractors"
 )
 
 
