@@ -6,7 +6,7 @@
 * ``scheduler``: a hook around all jobs, the order of local ones, and those that turn out to be needless.
 * ``benchmarks``: the time and memory of jobs that are forked from a server.
 * ``conda``: environments from their own channels alone.
-* ``cluster``: options, time limits and errors of SLURM jobs.
+* ``cluster``: options and resources of a cluster's jobs.
 * ``submissions``: SLURM jobs that sbatch refuses, for the moment or for good.
 * ``dry_run``: what the jobs of a dry run would ask of a cluster.
 * ``job_ends``: SLURM jobs that the executor would await for ever, or leave in the queue.
@@ -59,11 +59,12 @@ def internal(owner: object, name: str) -> Any:
         ) from None
 
 
-def replace(owner: object, name: str, value: object) -> None:
-    """Replace an attribute of one of Snakemake's objects.
+def replace(owner: object, name: str, value: object) -> Any:
+    """Replace an attribute of one of Snakemake's objects, and return the former one.
 
     Raises:
         MissingInternalError: there is no such attribute. A new one would silently have no effect.
     """
-    internal(owner, name)
+    former = internal(owner, name)
     setattr(owner, name, value)
+    return former

@@ -8,7 +8,7 @@ from typing import Any
 import yaml
 from snakemake.shell import shell
 
-from cocon.wiring.patches import internal, optional, replace
+from cocon.wiring.patches import optional, replace
 
 _ENV_CREATE = re.compile(r'conda env create .*--file "(?P<file>[^"]+)" --prefix "(?P<prefix>[^"]+)"')
 _NO_DEFAULTS = "nodefaults"
@@ -21,12 +21,11 @@ def override_channels() -> None:
     Miniconda and Anaconda refuse that command until the terms of their own channels are accepted, even if the
     file says ``nodefaults``. No variable can take a configured channel away; only ``conda create`` can.
     """
-    check_output = internal(shell, "check_output")
 
     def check_replaced_output(command: str, **options: Any) -> Any:
         return check_output(without_other_channels(command), **options)
 
-    replace(shell, "check_output", staticmethod(check_replaced_output))
+    check_output = replace(shell, "check_output", staticmethod(check_replaced_output))
 
 
 def without_other_channels(command: str) -> str:

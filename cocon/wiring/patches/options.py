@@ -52,7 +52,6 @@ def request_last_outputs(dag: Any) -> None:
 
     When Snakemake plans again after a download, it would skip them because nothing reads their outputs.
     """
-    plan_again = internal(dag, "postprocess_after_update")
     target_files = internal(dag, "targetfiles")
     apply_until = internal(dag, "set_until_jobs")
     apply_omit_from = internal(dag, "delete_omitfrom_jobs")
@@ -64,7 +63,7 @@ def request_last_outputs(dag: Any) -> None:
         target_files.update(file for job in dag.targetjobs for file in job.output)
         await plan_again()
 
-    replace(dag, "postprocess_after_update", request_and_plan)
+    plan_again = replace(dag, "postprocess_after_update", request_and_plan)
 
 
 @optional()
@@ -84,7 +83,6 @@ def redirect_target_files(dag: Any, rule_for: Callable[[str], Any]) -> None:
 @optional()
 def delete_hidden_shards(dag: Any) -> None:
     """Let ``--delete-all-output`` also delete the hidden files that would keep the space of the shards."""
-    clean = internal(dag, "clean")
 
     async def clean_with_hidden_files(only_temp: bool = False, dryrun: bool = False) -> None:
         await clean(only_temp=only_temp, dryrun=dryrun)
@@ -96,4 +94,4 @@ def delete_hidden_shards(dag: Any) -> None:
                 previous_shard(shard).unlink(missing_ok=True)
                 shutil.rmtree(work_folder(shard), ignore_errors=True)
 
-    replace(dag, "clean", clean_with_hidden_files)
+    clean = replace(dag, "clean", clean_with_hidden_files)

@@ -62,7 +62,6 @@ def spare_foreign_files(workflow: Any, rules: Collection[str]) -> None:
     It removes such a folder before a job, after a failure, and for ``--delete-all-output``.
     """
     file_class = internal(io, "_IOFile")
-    remove_whole = internal(file_class, "remove")
 
     async def remove(file: Any, *arguments: Any, **named: Any) -> None:
         folder = Path(file)
@@ -75,4 +74,4 @@ def spare_foreign_files(workflow: Any, rules: Collection[str]) -> None:
             (folder / ownership.TIMESTAMP).touch()
             os.utime(folder / ownership.TIMESTAMP, (1, 1))
 
-    replace(file_class, "remove", remove)
+    remove_whole = replace(file_class, "remove", remove)

@@ -35,7 +35,6 @@ def around_planning(workflow: Any, before: Callable[[], None], after: Callable[[
         before: is called when all options are known, and no job is planned yet.
         after: is called when the jobs are planned.
     """
-    build_dag = internal(workflow, "_build_dag")
 
     def build_with_hooks() -> None:
         before()
@@ -47,12 +46,11 @@ def around_planning(workflow: Any, before: Callable[[], None], after: Callable[[
             gc.freeze()
         after()
 
-    replace(workflow, "_build_dag", build_with_hooks)
+    build_dag = replace(workflow, "_build_dag", build_with_hooks)
 
 
 def after_execution(workflow: Any, after: Callable[[], None]) -> None:
     """Call ``after`` when a run or a dry run has ended, in whatever way. A dry run has no hooks."""
-    execute = internal(workflow, "execute")
 
     def execute_with_hook(*arguments: Any, **named: Any) -> Any:
         try:
@@ -60,12 +58,11 @@ def after_execution(workflow: Any, after: Callable[[], None]) -> None:
         finally:
             after()
 
-    replace(workflow, "execute", execute_with_hook)
+    execute = replace(workflow, "execute", execute_with_hook)
 
 
 def after_replanning(dag: Any, prepare: Callable[[], None]) -> None:
     """Call ``prepare`` when a download has added jobs, for which Snakemake does not repeat ``onstart``."""
-    update = internal(dag, "update_checkpoint_dependencies")
 
     async def update_and_prepare(jobs: Any = None) -> Any:
         former_count = len(dag)
@@ -77,7 +74,7 @@ def after_replanning(dag: Any, prepare: Callable[[], None]) -> None:
                 logger.info(table, extra={"event": LogEvent.RUN_INFO, "stats": counts})
         return updated
 
-    replace(dag, "update_checkpoint_dependencies", update_and_prepare)
+    update = replace(dag, "update_checkpoint_dependencies", update_and_prepare)
 
 
 def set_rerun_triggers(workflow: Any, triggers: Iterable[Any]) -> None:
@@ -143,7 +140,6 @@ def summarise_by(workflow: Any, has_changed: Callable[[Any, str], bool], own_rul
 
     Snakemake would call a finished job changed, since some inputs and parameters exist only while it is due.
     """
-    summary = internal(workflow.dag, "summary")
     persistence = internal(workflow, "persistence")
     comparisons = {kind: internal(persistence, f"{kind}_changed") for kind in ("code", "input", "params")}
 
@@ -155,7 +151,7 @@ def summarise_by(workflow: Any, has_changed: Callable[[Any, str], bool], own_rul
             replace(persistence, f"{kind}_changed", partial(compare, kind))
         return summary(*arguments, **named)
 
-    replace(workflow.dag, "summary", summary_by_records)
+    summary = replace(workflow.dag, "summary", summary_by_records)
 
 
 def count_with_times(
@@ -181,13 +177,12 @@ def count_with_times(
 
     replace(file_class, "mtime_uncached", counted_time)
     with optional():
-        check_clocks = internal(workflow.dag, "check_output_mtime")
 
         async def check_other_rules(job: Any, *arguments: Any, **named: Any) -> None:
             if job.rule.name not in own_rules:
                 await check_clocks(job, *arguments, **named)
 
-        replace(workflow.dag, "check_output_mtime", check_other_rules)
+        check_clocks = replace(workflow.dag, "check_output_mtime", check_other_rules)
 
 
 @optional()

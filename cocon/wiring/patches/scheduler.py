@@ -25,21 +25,19 @@ def around_jobs(workflow: Any, run_jobs: Callable[[Callable[[], bool]], bool]) -
     """
     module = inspect.getmodule(workflow)
     scheduler_class = internal(module, "JobScheduler")
-    schedule = internal(scheduler_class, "schedule")
 
     def schedule_within(scheduler: Any) -> Any:
         if scheduler.workflow is not workflow:
             return schedule(scheduler)
         return run_jobs(partial(schedule, scheduler))
 
-    replace(scheduler_class, "schedule", schedule_within)
+    schedule = replace(scheduler_class, "schedule", schedule_within)
 
 
 @optional()
 def skip_jobs(workflow: Any, skip: Callable[[list[Any]], bool]) -> None:
     """Count a planned job or group as done if ``skip``, given its jobs, says so when its turn comes."""
     scheduler = internal(workflow, "scheduler")
-    run = internal(scheduler, "run")
     job_class = internal(jobs, "Job")
     touch_outputs = internal(job_class, "postprocess")
     skipped: set[Any] = set()
@@ -59,7 +57,7 @@ def skip_jobs(workflow: Any, skip: Callable[[list[Any]], bool]) -> None:
         if job not in skipped:
             await touch_outputs(job, *arguments, **named)
 
-    replace(scheduler, "run", run_others)
+    run = replace(scheduler, "run", run_others)
     replace(job_class, "postprocess", postprocess)
 
 
@@ -70,14 +68,13 @@ def wait_in_short_steps(workflow: Any) -> None:
     Python would handle one that comes just before the wait only when a job ends.
     """
     semaphore = internal(workflow, "scheduler._open_jobs")
-    acquire = internal(semaphore, "acquire")
 
     def acquire_in_steps() -> bool:
         while not acquire(timeout=_STEP_SECONDS):
             pass
         return True
 
-    replace(semaphore, "acquire", acquire_in_steps)
+    acquire = replace(semaphore, "acquire", acquire_in_steps)
 
 
 @optional()
@@ -88,7 +85,6 @@ def prefer_gpu_jobs(workflow: Any, own_name: Callable[[str], str]) -> None:
     It would also use up the jobs that could keep a second GPU busy during stage 2. A rule's ``priority``
     cannot depend on the job in all versions of Snakemake.
     """
-    priority_of_rule = internal(workflow.dag, "priority")
     successors = internal(workflow.dag, "depending")
 
     @cache
@@ -101,7 +97,7 @@ def prefer_gpu_jobs(workflow: Any, own_name: Callable[[str], str]) -> None:
         preference = _GPU_PREFERENCE if job.resources.get("gpu") else 0
         return priority_of_rule(job) + preference + _PREFERENCE_PER_TRAINING * trainings_ahead(job)
 
-    replace(workflow.dag, "priority", priority)
+    priority_of_rule = replace(workflow.dag, "priority", priority)
 
 
 @optional()
@@ -111,7 +107,6 @@ def share_gpus(workflow: Any) -> None:
     Snakemake's resources are whole numbers, and ``gpu`` keeps its unit for clusters and a lab's own rules.
     """
     job_class = internal(jobs, "Job")
-    resources_of = internal(job_class, "_get_scheduler_resources")
 
     def with_share(job: Any) -> Any:
         resources = resources_of(job)
@@ -119,7 +114,7 @@ def share_gpus(workflow: Any) -> None:
             return resources
         return resources | {"gpu": resources["gpu"] / resources.get("jobs_per_gpu", 1)}
 
-    replace(job_class, "_get_scheduler_resources", with_share)
+    resources_of = replace(job_class, "_get_scheduler_resources", with_share)
 
 
 @optional()
@@ -129,7 +124,6 @@ def reserve_for_gpu_jobs(workflow: Any) -> None:
     A priority only orders the jobs that fit, and a job of four cores never does while cores are freed singly.
     """
     scheduler = internal(workflow, "scheduler")
-    select = internal(scheduler, "job_selector")
     free = internal(scheduler, "resources")
     running = internal(scheduler, "running")
 
@@ -152,7 +146,7 @@ def reserve_for_gpu_jobs(workflow: Any) -> None:
             selected += select(others)
         return selected
 
-    replace(scheduler, "job_selector", select_for_gpus_first)
+    select = replace(scheduler, "job_selector", select_for_gpus_first)
 
 
 def limits(workflow: Any) -> dict[str, float]:
@@ -182,7 +176,6 @@ def take_turns(workflow: Any, turn_of: Callable[[Any], int | None]) -> None:
         turn_of: returns the turn of a job, from 0; None if it has none of its own.
     """
     scheduler = internal(workflow, "scheduler")
-    select = internal(scheduler, "job_selector")
     free = internal(scheduler, "resources")
     running = internal(scheduler, "running")
     successors = internal(workflow.dag, "depending")
@@ -225,4 +218,4 @@ def take_turns(workflow: Any, turn_of: Callable[[Any], int | None]) -> None:
                 free[name] += amount
         return selected
 
-    replace(scheduler, "job_selector", select_in_turn)
+    select = replace(scheduler, "job_selector", select_in_turn)
