@@ -14,8 +14,8 @@ PIP_INSTALL := -m pip --disable-pip-version-check install --quiet --no-compile
 PIP := $(BIN)/python $(PIP_INSTALL) --constraint requirements.txt
 WINDOWS := $(CURDIR)/.venv-windows
 INSTALL_WINE := sh tests/apt_install.sh "wine ld" wine wine64 binutils
-INSTALL_SLURM := sh tests/apt_install.sh "slurmctld slurmd munged slurmdbd mariadbd my_print_defaults" \
-	slurm-wlm munge slurmdbd mariadb-server-core mariadb-client-core
+INSTALL_SLURM := sh tests/apt_install.sh "slurmctld slurmd munged slurmdbd mariadbd my_print_defaults sge_qmaster sge_execd qconf ip" \
+	slurm-wlm munge slurmdbd mariadb-server-core mariadb-client-core gridengine-master gridengine-exec gridengine-client iproute2
 INSTALL_GSTREAMER := sh tests/apt_install.sh /usr/share/doc/gir1.2-gst-rtsp-server-1.0 python3-gi \
 	gir1.2-gst-rtsp-server-1.0 gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad
 INSTALL_LATEX := sh tests/apt_install.sh "pdftotext /usr/share/doc/texlive-latex-recommended /usr/share/doc/lmodern" \
@@ -195,9 +195,9 @@ COMPILE = $(LOCK)/uv pip compile --quiet --universal --python $(LOCK)/python --n
 SHARED := .venv-lock/shared.txt
 
 lock: .venv-lock/ready
-	$(COMPILE) pyproject.toml --extra all --extra dev --extra slurm --output-file requirements.txt
+	$(COMPILE) pyproject.toml --extra all --extra dev --extra slurm --extra generic --output-file requirements.txt
 	@grep -vE '^(torch|triton|nvidia-|cuda-)' requirements.txt > $(SHARED)
-	$(COMPILE) pyproject.toml --extra all --extra torchvision --extra dev --extra slurm --constraint $(SHARED) \
+	$(COMPILE) pyproject.toml --extra all --extra torchvision --extra dev --extra slurm --extra generic --constraint $(SHARED) \
 		--output-file .ci/requirements-backends.txt
 	$(COMPILE) pyproject.toml --extra docs --constraint $(SHARED) --output-file .ci/requirements-docs.txt
 	@echo '$(S3_SERVER)' > .venv-lock/server.in
@@ -221,10 +221,10 @@ docs: .venv-docs/ready
 	@$(PIP) --editable '.[all,dev]'
 	@touch $@ .venv/run
 
-# The same, to send jobs to SLURM.
+# The same, to send jobs to SLURM or another scheduler.
 .venv/slurm: .venv/dev
-	@echo "installing into .venv, Snakemake's executor for SLURM ..."
-	@$(PIP) --editable '.[all,dev,slurm]'
+	@echo "installing into .venv, Snakemake's executors for clusters ..."
+	@$(PIP) --editable '.[all,dev,slurm,generic]'
 	@touch $@
 
 .venv/s3: .venv/dev .ci/requirements-s3.txt
@@ -246,7 +246,7 @@ docs: .venv-docs/ready
 define INSTALL_BESIDE
 @rm -rf .venv/$(1)
 $(LOCK)/uv pip compile --quiet --no-annotate --python $(BIN)/python --resolution $(2) \
-	pyproject.toml --extra all --extra slurm --extra s3 | grep -vE '^(torch|triton|nvidia-|cuda-|sympy)' > .venv/$(1).txt.part
+	pyproject.toml --extra all --extra slurm --extra generic --extra s3 | grep -vE '^(torch|triton|nvidia-|cuda-|sympy)' > .venv/$(1).txt.part
 $(LOCK)/uv pip install --quiet --python $(BIN)/python --no-deps --target .venv/$(1) --requirements .venv/$(1).txt.part
 @mv .venv/$(1).txt.part .venv/$(1).txt
 endef
