@@ -21,18 +21,18 @@ paper: []  # datasets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory and time. Only the number of GPUs can change a result.
   render:  # Resources for rendering the demo.
-    # time limit of a job on a cluster, in minutes; rules without such a key never ask for more than is set for
+    # time limit of a job on a cluster, in minutes; rules without such a key first ask for no more than is set for
     # features; the defaults of extract and features grow with the data [integer ≥ 1]
     runtime_minutes: 240
     threads: 2  # CPU cores of a job [integer ≥ 1]
-    memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled, then tripled on a retry [integer ≥ 1]
+    memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled for a retry after a lack of it [integer ≥ 1]
   extract:  # Resources for extracting one shard.
     runtime_minutes: 240
     # CPU cores of a job; null: 1, or a GPU's share of the cores (4 on a cluster, 8 to load clips of rgb) [integer ≥ 1
     # or null]
     threads: null
-    # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: estimated, on a cluster at least
-    # 4000, or 8000 per GPU [integer ≥ 1 or null]
+    # memory of a job, MB, for a scheduler; doubled for a retry after a lack of it; null: estimated, on a cluster at
+    # least 4000, or 8000 per GPU [integer ≥ 1 or null]
     memory_mb: null
     max_failed_fraction: 0.05  # a shard fails if more than this fraction of its videos cannot be read [number 0 to 1]
     # stop before the extraction if masks or poses of Detectron2, MMPose or torchvision disagree with MoveNet
@@ -56,6 +56,7 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     workers: auto
     # memory for decoded frames, MB, of all workers together; 0: decode every time [integer ≥ 0]
     cache_megabytes: 1000
+    copy_shards_to: ''  # a folder of the node, such as $TMPDIR, to copy the shards to if they fit; empty: none
     loggers: []  # where the curves go in addition to log.jsonl and tensorboard/ [list, each wandb or mlflow]
     tf32: true  # a GPU rounds the inputs of float32 multiplications to 10 bits (TF32), and is faster
     fused_optimiser: true  # on a GPU a step of the optimiser is one kernel
@@ -70,8 +71,8 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
   pretrain_stage2:  # Resources for pretraining all views together.
     # as in jobs.pretrain_stage1: every key that is not given below
     threads: null  # CPU cores of a job; null: 4, or a GPU's share of the cores (8 on a cluster) [integer ≥ 1 or null]
-    # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: estimated, on a cluster at least
-    # 8000, or 16000 per GPU [integer ≥ 1 or null]
+    # memory of a job, MB, for a scheduler; doubled for a retry after a lack of it; null: estimated, on a cluster at
+    # least 8000, or 16000 per GPU [integer ≥ 1 or null]
     memory_mb: null
   features:  # Resources for computing features.
     # as in jobs.pretrain_stage1: pin_memory, threads, memory_mb
@@ -83,7 +84,7 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     amp: auto  # auto: a GPU computes in half precision, which rounds like TF32 (10 bits) [auto or 'off']
   finetune: {}  # Resources for fine-tuning.
     # as in jobs.pretrain_stage1: checkpoint_every, checkpoint_minutes, keep_checkpoints, workers, cache_megabytes,
-    # loggers, tf32, fused_optimiser, pin_memory, runtime_minutes, threads, memory_mb
+    # copy_shards_to, loggers, tf32, fused_optimiser, pin_memory, runtime_minutes, threads, memory_mb
 
 datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>
   demo:  # Synthetic human actions, rendered on this machine.

@@ -18,6 +18,7 @@ from cocon.workflow.checks.locks import SHARED, RunLocks
 from cocon.workflow.disk.spare import KINDS, delete
 from cocon.workflow.disk.usage import OTHER, PARTS, bytes_by_part, bytes_of, datasets_in, files_below
 from cocon.workflow.watch.journal import State, read_runs
+from cocon.workflow.watch.status import at_work
 
 _CHEAP = [name for name, kind in KINDS.items() if kind.is_cheap]
 
@@ -39,9 +40,9 @@ def run(args: argparse.Namespace) -> None:
             "go to the folder in which you start your runs, and give --results if they write elsewhere",
         )
     runs = read_runs()
-    # A run that was killed cannot have cancelled its jobs on a cluster. The next one does.
-    orphans = [run for run in runs[:1] if run.is_cluster and run.state == State.KILLED]
-    used = {name for run in runs if run.is_alive or run in orphans for name in (*run.datasets, SHARED)}
+    # A run that was killed may have jobs on a cluster, also some that it could not note any more.
+    orphaned = [run for run in runs[:1] if run.is_cluster and run.state == State.KILLED]
+    used = {name for run in (*at_work(runs), *orphaned) for name in (*run.datasets, SHARED)}
     if args.delete is None:
         say("\n\n".join([_usage(datasets), *_offers(_spare(datasets, used, list(KINDS)))]))
     else:

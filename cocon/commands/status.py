@@ -1,4 +1,4 @@
-"""Show how far the runs of this folder are, or how the last one has ended. It only reads files.
+"""Show how far the runs of this folder are, or how the last one has ended. It changes nothing.
 
 Examples:
     cocon status
@@ -13,14 +13,15 @@ from typing import Any
 from cocon.errors import ConfigError
 from cocon.evaluation.accuracy_table import format_tables, grouped, position, terminal_width, wrapped
 from cocon.evaluation.metrics import Result
+from cocon.machine.slurm_queue import CANCELLED, FINAL_STATES, OUT_OF_MEMORY, TIMEOUT
 from cocon.text.terminal import aligned, duration, roughly, say
 from cocon.text.words import listed
 from cocon.workflow.watch.job_logs import names_error
 from cocon.workflow.watch.journal import State, read_runs
-from cocon.workflow.watch.status import status_of
+from cocon.workflow.watch.status import at_work, status_of
 
 Document = Mapping[str, Any]
-#: More running jobs are only counted.
+#: More running or queued jobs are only counted.
 _MOST_JOBS = 12
 _GOES_ON = "The same command continues it."
 _ENDINGS = {
@@ -28,6 +29,13 @@ _ENDINGS = {
     State.FAILED: f"It has failed, after {{}}. {_GOES_ON}",
     State.STOPPED: f"It was stopped, after {{}}. {_GOES_ON}",
     State.KILLED: f"It was killed, or its machine went down, after {{}}. {_GOES_ON}",
+}
+_CAUSES = {
+    TIMEOUT: "It has reached its time limit, which is runtime_minutes under jobs in your settings.",
+    OUT_OF_MEMORY: "It has run out of memory.",
+    CANCELLED: "It was cancelled.",
+    "PREEMPTED": "It had to make room for another job.",
+    "NODE_FAIL": "Its node has failed.",
 }
 
 
@@ -37,14 +45,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> None:
-    """Print the status of each living run, or else of the newest."""
+    """Print the status of each run that lives or has jobs in a queue, or else of the newest."""
     runs = read_runs()
     if not runs and not args.json:
         raise ConfigError(
             "this folder has no record of a run that started jobs",
             "go to the folder in which you start it; earlier releases kept no such record",
         )
-    statuses = list(map(status_of, [run for run in runs if run.is_alive] or runs[:1]))
+    statuses = list(map(status_of, at_work(runs) or runs[:1]))
     if args.json:
         say(json.dumps(statuses, indent=1))
         return
@@ -54,18 +62,20 @@ def run(args: argparse.Namespace) -> None:
 def _paragraphs(status: Document) -> Iterator[str]:
     yield f"{status['command']}\n{wrapped([_headline(status)], terminal_width())}"
     yield _stages(status["stages"])
-    if running := status["running"]:
-        lines = [line for job in running[:_MOST_JOBS] for line in (job["job"], f"    {_progress(job)}")]
-        more = [f"and {len(running) - _MOST_JOBS} more"] if len(running) > _MOST_JOBS else []
+    for jobs in filter(None, (status["running"], status["queued"])):
+        lines = [line for job in jobs[:_MOST_JOBS] for line in (job["job"], *_attempt(job), _progress(job))]
+        more = [f"and {len(jobs) - _MOST_JOBS} more"] if len(jobs) > _MOST_JOBS else []
         yield "\n".join([*lines, *more])
     for job in status["failed"]:
         title = "FAILED, and is tried again" if job["is_tried_again"] else "FAILED"
         words = job["last_words"]
-        if not names_error(words):
+        ended = [attempt for attempt in job["attempts"] if attempt["state"]["name"] in FINAL_STATES]
+        if ended and (cause := _CAUSES.get(ended[-1]["state"]["name"])):
+            words = [*words, f"({cause})"]
+        elif not names_error(words):
             words = [*words, "(Its log names no error. It may have been killed, as for a lack of memory.)"]
-        yield "\n".join(
-            [f"{title}: {job['job']}", *(f"    {line}" for line in words), f"  log: {job['log']}"]
-        )
+        lines = [*_attempt(job), *(f"    {line}" for line in words), f"  log: {job['log']}"]
+        yield "\n".join([f"{title}: {job['job']}", *lines])
     for results in status["results"]:
         yield from _results(results)
 
@@ -74,8 +84,8 @@ def _headline(status: Document) -> str:
     took = duration(status["seconds"])
     if status["state"] != State.RUNNING:
         ending = _ENDINGS[status["state"]].format(took)
-        is_orphaned = status["state"] == State.KILLED and status["is_cluster"]
-        return f"{ending} Its jobs may still be on the cluster." if is_orphaned else ending
+        has_orphans = status["running"] or status["queued"]
+        return f"{ending} Its jobs on the cluster go on meanwhile." if has_orphans else ending
     running = f"It has been running on {status['host']} for {took}."
     if status["awaits_download"]:
         return f"{running} The other jobs are planned after the download."
@@ -99,14 +109,23 @@ def _stages(stages: Sequence[Document]) -> str:
     return aligned(rows if any(row[-1] for row in rows[1:]) else [row[:-1] for row in rows], left=2)
 
 
+def _attempt(job: Document) -> Iterator[str]:
+    """Yield a line on the last attempt at a job, if that is on a cluster."""
+    for attempt in job["attempts"][-1:]:
+        state = attempt["state"]
+        node = f" on {state['node']}" if state["node"] else ""
+        reason = f" ({state['reason']})" if state["reason"] else ""
+        yield f"    job {attempt['number']}, attempt {len(job['attempts'])}: {state['name']}{node}{reason}"
+
+
 def _progress(job: Document) -> str:
-    parts = [f"for {duration(job['seconds'])}"]
-    if job["position"]:
+    parts = [f"    for {duration(job['seconds'])}"]
+    if job.get("position"):
         parts.append("{unit} {done}/{total}".format(**job["position"]))
-    if job["clips_per_second"] is not None:
+    if job.get("clips_per_second") is not None:
         parts.append(f"{job['clips_per_second']:,.1f} clips/s")
         parts.append(f"waits for data {100 * job['waiting_for_data']:.0f} % of the time")
-    if job["seconds_left"] is not None:
+    if job.get("seconds_left") is not None:
         parts.append(f"about {roughly(job['seconds_left'])} left")
     return ", ".join(parts)
 

@@ -14,9 +14,12 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from itertools import chain, repeat
 from pathlib import Path
+from typing import Any
 
 #: The name of the file, beside the client. It has a line of JSON for each job that has ended.
 FILE = "usage"
+#: The processes of a SLURM step have the id of the process that has started it in this variable.
+LAUNCHER = "COCON_LAUNCHER"
 #: The waits between the samples of memory, each of which reads all processes. The last one repeats.
 _SAMPLE_SECONDS = (2, 2, 4, 8, 15)
 _MIB = 2**20
@@ -84,10 +87,24 @@ def _resident_bytes(job: int) -> int:
 
     total = 0
     with contextlib.suppress(psutil.Error):  # the job has ended meanwhile
-        for process in (psutil.Process(job), *psutil.Process(job).children(recursive=True)):
+        for process in (psutil.Process(job), *processes_of(job)):
             with contextlib.suppress(psutil.Error):
                 total += process.memory_info().rss
     return total
+
+
+def processes_of(job: int) -> list[Any]:
+    """Return psutil's descendants of a process, and those of its SLURM steps, which descend from a daemon."""
+    import psutil
+
+    processes = set(psutil.Process(job).children(recursive=True))
+    if slurm_job := os.environ.get("SLURM_JOB_ID"):
+        launchers = {str(job), *(str(process.pid) for process in processes)}
+        for process in psutil.process_iter(["environ"], ad_value={}):
+            variables = process.info["environ"]
+            if variables.get(LAUNCHER) in launchers and variables.get("SLURM_JOB_ID") == slurm_job:
+                processes.add(process)
+    return list(processes)
 
 
 def folder_of_server() -> Path | None:

@@ -15,6 +15,7 @@ from types import FrameType
 from cocon.errors import CoConError
 from cocon.files import write_text
 from cocon.machine.exit_status import SIGNALS
+from cocon.machine.forked_usage import LAUNCHER
 from cocon.machine.gpu.cards import visible_devices
 from cocon.machine.gpu.lease import take_for_step
 from cocon.machine.host import allocated_nodes
@@ -51,6 +52,7 @@ def ask(*command: str) -> str:
     """
     environment = {name: value for name, value in os.environ.items() if not name.startswith(_FILTERS)}
     environment.pop("SLURM_CLUSTERS", None)
+    environment.pop("SLURM_TIME_FORMAT", None)
     try:
         done = subprocess.run(
             command,
@@ -189,7 +191,7 @@ def _run_srun(command: Sequence[str]) -> tuple[int, bool]:
     for number in SIGNALS:  # before srun starts, or a stop at that moment would leave it running
         if signal.getsignal(number) is not signal.SIG_IGN:
             signal.signal(number, note)
-    srun = subprocess.Popen(command, start_new_session=True)
+    srun = subprocess.Popen(command, start_new_session=True, env=os.environ | {LAUNCHER: str(os.getpid())})
 
     def signal_when(is_due: Callable[[], bool], number: int) -> None:
         while srun.poll() is None and not is_due():

@@ -8,6 +8,7 @@ import shutil
 import time
 from collections.abc import Collection
 from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
 
@@ -22,23 +23,20 @@ OWN_CLUSTER = ""
 #: our name for the partition that a job gets if it names none
 DEFAULT_PARTITION = "(default)"
 PENDING = "PENDING"
+RUNNING = "RUNNING"
 COMPLETED = "COMPLETED"
+CANCELLED = "CANCELLED"
+FAILED = "FAILED"
+OUT_OF_MEMORY = "OUT_OF_MEMORY"
+TIMEOUT = "TIMEOUT"
 #: our state for a job that the controller no longer lists, as it does MinJobAge seconds after its end
 FORGOTTEN = "FORGOTTEN"
 #: our state for a job that does not start until somebody releases it
 HELD = "HELD"
 #: the states that a job leaves only if it is requeued; see JOB STATE CODES in squeue(1)
 FINAL_STATES = (
-    "BOOT_FAIL",
-    "CANCELLED",
-    COMPLETED,
-    "DEADLINE",
-    "FAILED",
-    FORGOTTEN,
-    "NODE_FAIL",
-    "OUT_OF_MEMORY",
-    "PREEMPTED",
-    "TIMEOUT",
+    *(CANCELLED, COMPLETED, FAILED, FORGOTTEN, OUT_OF_MEMORY, TIMEOUT),
+    *("BOOT_FAIL", "DEADLINE", "NODE_FAIL", "PREEMPTED"),
 )
 _HELD_STATES = ("REQUEUE_HOLD", "RESV_DEL_HOLD", "SPECIAL_EXIT")
 #: seconds that cancelled jobs get to leave the queue
@@ -46,17 +44,28 @@ _PATIENCE = 300
 
 
 class JobState(NamedTuple):
-    """The state of a job, and SLURM's reason for it, such as Priority for one that is pending."""
+    """The state of a job, its reason, such as Priority, and its times since 1970; 0 if they are to come."""
 
     name: str
     reason: str = ""
+    node: str = ""
+    partition: str = ""
+    submitted: float = 0.0
+    started: float = 0.0
+    ended: float = 0.0
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the job has left the queue."""
+        return self.name in FINAL_STATES
 
 
 class Partition(NamedTuple):
-    """A partition, and the most minutes that a job may ask for in it."""
+    """A partition, the most minutes that a job may ask for in it, and the memory of its largest node."""
 
     name: str
-    minutes: float
+    minutes: float = math.inf
+    memory_mb: float = math.inf
 
 
 def partitions() -> dict[str, Partition]:
@@ -64,13 +73,13 @@ def partitions() -> dict[str, Partition]:
     if default_clusters() != {OWN_CLUSTER}:
         return {}
     try:
-        rows = ask("sinfo", "--noheader", "--format=%P|%l").splitlines()
+        rows = ask("sinfo", "--noheader", "--exact", "--sort=m", "--format=%P|%l|%m").splitlines()
     except CoConError:
         return {}
     by_name = {}
-    for row in rows:
-        name, _, limit = row.partition("|")
-        partition = Partition(name.removesuffix("*"), _minutes_of(limit))
+    for row in rows:  # one for each kind of node, the largest last
+        name, limit, memory, *_ = f"{row}||".split("|")
+        partition = Partition(name.removesuffix("*"), _minutes_of(limit), float(memory.strip("+") or "inf"))
         by_name[partition.name] = partition
         if name.endswith("*"):
             by_name[DEFAULT_PARTITION] = partition
@@ -99,13 +108,24 @@ def job_states(name: str, clusters: Collection[str]) -> dict[str, JobState]:
         CoConError: a controller does not answer.
     """
     states = {}
-    for number, fields in _jobs_named(name, clusters, "%T|%r"):
-        state, _, reason = fields.partition("|")
+    for number, fields in _jobs_named(name, clusters, "%T|%r|%N|%P|%V|%S|%e"):
+        state, reason, node, partition, *times = f"{fields}||||||".split("|")[:7]
+        submitted, started, ended = map(_seconds_of, times)
         if state in _HELD_STATES or (state == PENDING and "held" in reason.lower()):
-            states[number] = JobState(HELD, reason)
-        elif state != "REVOKED":  # the cluster that has taken the job over has its own row
-            states[number] = JobState(state, reason)
+            state = HELD
+        if state != "REVOKED":  # the cluster that has taken the job over has its own row
+            # In the place of times that are to come, squeue has its forecasts.
+            started = started if node else 0.0
+            ended = ended if state in FINAL_STATES else 0.0
+            states[number] = JobState(
+                state, reason.removeprefix("None"), node, partition, submitted, started, ended
+            )
     return states
+
+
+def _seconds_of(moment: str) -> float:
+    """Return the seconds since 1970 of a time such as 2026-05-04T10:00:00, and 0 for N/A."""
+    return datetime.fromisoformat(moment).timestamp() if moment[:1].isdigit() else 0.0
 
 
 def job_comments(name: str, clusters: Collection[str]) -> dict[str, str]:
@@ -119,7 +139,7 @@ def job_comments(name: str, clusters: Collection[str]) -> dict[str, str]:
     comments = {}
     for number, fields in _jobs_named(name, clusters, "%k|%T"):
         comment, _, state = fields.rpartition("|")
-        if state != "FAILED":
+        if state != FAILED:
             comments[number] = comment
     return comments
 
@@ -131,8 +151,10 @@ def _jobs_named(name: str, clusters: Collection[str], fields: str) -> list[tuple
     return [(number, rest) for number, _, rest in rows]
 
 
-def cancel_jobs(folder: Path, clusters: Collection[str] = (OWN_CLUSTER,)) -> list[str]:
-    """Cancel the jobs that runs have submitted from a working folder to clusters, and wait for their end.
+def cancel_jobs(
+    folder: Path, clusters: Collection[str] = (OWN_CLUSTER,), spared: Collection[str] = ()
+) -> list[str]:
+    """Cancel the jobs of a working folder on some clusters, but for the ``spared``, and wait for their end.
 
     The caller must hold the folder's lock. Little is lost: an extraction resumes at the video, and a training
     at the checkpoint that it writes when it is cancelled.
@@ -145,19 +167,19 @@ def cancel_jobs(folder: Path, clusters: Collection[str] = (OWN_CLUSTER,)) -> lis
     """
     if not shutil.which("squeue"):
         return []
-    cancelled = _cancel_once(folder, clusters)
+    cancelled = _cancel_once(folder, clusters, spared)
     if not cancelled:
         return []
     log.info("waiting for the end of cancelled SLURM jobs: %s", " ".join(cancelled), extra={"decision": True})
     deadline = time.monotonic() + _PATIENCE
-    while left := _cancel_once(folder, clusters):
+    while left := _cancel_once(folder, clusters, spared):
         if time.monotonic() > deadline:
             raise CoConError(f"cancelled jobs are still running: {' '.join(left)}", "see squeue --me")
         time.sleep(2)
     return cancelled
 
 
-def _cancel_once(folder: Path, clusters: Collection[str]) -> list[str]:
+def _cancel_once(folder: Path, clusters: Collection[str], spared: Collection[str]) -> list[str]:
     """Cancel a folder's jobs, which Snakemake's executor has given the comment ``rule_<name>...``."""
     cancelled = []
     with stops_postponed():
@@ -166,7 +188,8 @@ def _cancel_once(folder: Path, clusters: Collection[str]) -> list[str]:
             for row in _queue(cluster, "--me", "--format", "%i|%k|%Z"):
                 number, _, rest = row.partition("|")
                 comment, _, working_folder = rest.partition("|")
-                if comment.startswith("rule_") and Path(working_folder) == folder.resolve():
+                is_ours = comment.startswith("rule_") and Path(working_folder) == folder.resolve()
+                if is_ours and number not in spared:
                     numbers.append(number)
             if numbers:
                 scope = [] if cluster == OWN_CLUSTER else [f"--clusters={cluster}"]

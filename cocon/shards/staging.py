@@ -27,12 +27,11 @@ def staged(shards: Path, views: Iterable[str], disk: str) -> Iterator[Path]:
     if not disk:
         yield shards
         return
-    parent = Path(os.path.expandvars(disk))
     owner = os.getppid() if "LOCAL_RANK" in os.environ else os.getpid()
-    folder = parent / f"{leftovers.scratch_prefix('shards', owner)}copy"
-    leftovers.clear_scratch(parent)
+    folder = Path(os.path.expandvars(disk), f"{leftovers.scratch_prefix('shards', owner)}copy")
+    leftovers.clear_scratch(folder.parent)
     try:
-        yield _copy(shards, sorted(set(map(shards_of, views))), folder)
+        yield _copy(shards, set(map(shards_of, views)), folder)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
 

@@ -136,7 +136,7 @@ class Bindings:
         return [f"{view}={file}" for view, file in zip(views, input.views, strict=True)]
 
     def growing(self, **resources: int | RuleFunction) -> dict[str, RuleFunction]:
-        """Return ``mem_mb`` or ``runtime``, doubled at a job's second attempt, and tripled at its third."""
+        """Return ``mem_mb`` or ``runtime``, which ``Attempts`` raises on a cluster. Here, memory grows."""
         return {name: self._grow(name, amount) for name, amount in resources.items()}
 
     def _grow(self, name: str, amount: int | RuleFunction) -> RuleFunction:
@@ -144,8 +144,7 @@ class Bindings:
             first: int = amount(wildcards) if callable(amount) else amount
             if name == "runtime":  # the limit of `jobs.features` also applies to rules without their own
                 job = self._session.config.jobs.features
-                limit = job.runtime_minutes if job.has_time_limit else max(job.runtime_minutes, first)
-                return min(attempt * first, limit)
+                return min(first, job.runtime_minutes) if job.has_time_limit else first
             requests = self._session.machine.largest_requests
             requests[rulename] = max(first, requests[rulename])
             return attempt * first

@@ -1,34 +1,42 @@
 """Sets up Snakemake's scheduler and executor, for one machine or for a cluster."""
 
 import os
+import platform
 import signal
 import threading
+import time
 from collections.abc import Callable
+from itertools import count
 from pathlib import Path
 from typing import Any
 
-from snakemake.logging import logger
-
 from cocon.config.schema import Config
 from cocon.config.schema.jobs import Job
+from cocon.files import write_json
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.run_guard import guarded_processes
 from cocon.machine.slurm import keep_configuration
+from cocon.machine.slurm_queue import COMPLETED, FAILED, RUNNING
 from cocon.wiring import checked, cluster_jobs
+from cocon.wiring.attempts import Attempts
+from cocon.wiring.orphans import Orphans
 from cocon.wiring.patches import cluster, internal, optional, planning, scheduler
 from cocon.wiring.patches.job_ends import JobEnds
 from cocon.wiring.patches.planning import plans_for_cluster
 from cocon.wiring.patches.submissions import Submissions
+from cocon.workflow.watch.submissions import note_of
 
 #: Seconds. A job of ten minutes would otherwise wait for up to two more until its end is noticed.
 _LONGEST_WAIT = 30
 
 
 class Execution:
-    """How Snakemake's ``workflow`` starts and awaits its jobs."""
+    """How Snakemake's ``workflow`` starts and awaits its jobs; ``note`` is for :class:`Attempts`."""
 
-    def __init__(self, workflow: Any) -> None:
+    def __init__(self, workflow: Any, orphans: Orphans, note: Callable[..., None] = lambda *_: None) -> None:
         self._workflow = workflow
+        self._orphans = orphans
+        self._note = note
         self._sigterm_handler: Any = None
 
     def configure(self) -> None:
@@ -60,23 +68,22 @@ class Execution:
         scheduler.wait_in_short_steps(self._workflow)
         if plans_for_cluster(self._workflow):
             executor = internal(self._workflow, "scheduler._executor")
+            attempts = Attempts(executor, has_finished, self._orphans, self._note, group_minutes)
             with optional():
-                job_ends = JobEnds(executor, has_finished, longest_wait)
-                job_ends.install()
-                Submissions(executor, job_ends.stop_run).install()
-            cluster.supervise(executor, group_minutes, logger.error)
+                Submissions(executor, JobEnds(executor, attempts, longest_wait).stop_run)
 
     def run(self, schedule: Callable[[], bool], then: Callable[[], None] = lambda: None) -> bool:
         """Return whether ``schedule`` has run all jobs. However it ends, call ``then`` once none is left."""
         is_cluster = plans_for_cluster(self._workflow)
         if is_cluster:
-            cluster_jobs.begin()
+            is_slurm = hasattr(self._workflow.executor_settings, "status_command")
+            cluster_jobs.begin(self._orphans.numbers(), is_slurm=is_slurm)
         has_succeeded = False
         try:
             has_succeeded = schedule()
         finally:
             if is_cluster:
-                cluster_jobs.end(has_succeeded=has_succeeded)
+                cluster_jobs.end(self._orphans.numbers(), has_succeeded=has_succeeded)
             then()
         return has_succeeded
 
@@ -91,15 +98,37 @@ def speed_up_local_jobs(workflow: Any, config: Config, own_name: Callable[[str],
         preload_jobs()
 
 
+def keep_notes_on_node(workflow: Any) -> None:
+    """If this process is a job of a cluster, let it keep the former log, and note its state."""
+
+    def run_noted(schedule: Callable[[], bool]) -> bool:
+        nodes = list(workflow.dag.needrun_jobs())
+        for log in filter(Path.is_file, (Path(log) for node in nodes for log in node.log)):
+            names = (log.with_suffix(f".{number}{log.suffix}") for number in count(1))
+            log.rename(next(name for name in names if not name.exists()))
+        notes = [note_of(file) for node in nodes for file in node.output[:1] or [node.name]]
+        state = {"name": RUNNING, "node": platform.node(), "started": time.time()}
+        for note in notes:
+            write_json(note, state)
+        has_succeeded = schedule()
+        for note in notes:
+            write_json(note, state | {"name": COMPLETED if has_succeeded else FAILED, "ended": time.time()})
+        return has_succeeded
+
+    if workflow.remote_exec:
+        scheduler.around_jobs(workflow, run_noted)
+
+
 def run_as_usual(workflow: Any) -> None:
     """Let the jobs of another Snakefile stop with their run, and use a cluster, as ours do.
 
     Its outputs have to be written atomically, into a folder that has none of an earlier run.
     """
     cluster.join_options(workflow.rules)
+    keep_notes_on_node(workflow)
     if not workflow.is_main_process:
         return
-    execution = Execution(workflow)
+    execution = Execution(workflow, Orphans(workflow))
 
     def has_finished(job: Any) -> bool:
         return all(map(os.path.exists, job.output))

@@ -19,6 +19,7 @@ from snakemake.io import is_flagged
 
 from cocon.export.folder import describes_itself
 from cocon.files import leftovers
+from cocon.wiring.orphans import Orphans
 from cocon.wiring.patches import outputs, planning
 from cocon.wiring.reruns import Reruns
 from cocon.workflow.jobs import Job
@@ -29,7 +30,8 @@ from cocon.workflow.records.store import Records, read, without_contents
 class FinishedResults:
     """The finished results that one run of Snakemake's ``workflow`` is going to replace."""
 
-    def __init__(self, workflow: Any, records: Records, reruns: Reruns) -> None:
+    def __init__(self, workflow: Any, records: Records, reruns: Reruns, orphans: Orphans) -> None:
+        self._orphans = orphans
         self._workflow = workflow
         self._records = records
         self._reruns = reruns
@@ -46,17 +48,19 @@ class FinishedResults:
 
     def settle(self, dataset: str) -> None:
         """Put back the results of a data set that have a backup, unless their jobs have finished."""
-        planning.forget_interruption(self._workflow, backups.settle(self._records, dataset))
+        in_progress = {Path(file) for orphan in self._orphans.values() for file in orphan.outputs}
+        planning.forget_interruption(self._workflow, backups.settle(self._records, dataset, in_progress))
 
     def before_jobs(self) -> None:
         """Clear away what killed jobs have left, and make the backups. The data sets must be locked."""
-        for dataset in self._reruns.datasets - self._cleared_datasets:
+        for dataset in () if self._orphans else self._reruns.datasets - self._cleared_datasets:
             leftovers.clear_below(self._records.root / dataset)
             self._cleared_datasets.add(dataset)
         nodes = [node for node in self._workflow.dag.needrun_jobs() if node not in self._records_at_start]
         for node, job in self._reruns.with_jobs(nodes):
             self._records_at_start[node] = self._record_of(job)
-            if job.is_training or not all(map(_can_stay, node.output)):
+            is_at_risk = job.is_training or not all(map(_can_stay, node.output))
+            if is_at_risk and node.output[0] not in self._orphans:
                 backups.back_up(self._records, job, [Path(file) for file in node.output])
 
     def has_finished(self, node: Any) -> bool:

@@ -28,9 +28,10 @@ from cocon.wiring.patches.planning import plans_for_cluster
 from cocon.workflow.project import Project
 from cocon.workflow.stages.evaluated import Cell
 from cocon.workflow.stages.seen import seen_options
-from cocon.workflow.watch.job_logs import last_words
+from cocon.workflow.watch.job_logs import last_words, position_file
 from cocon.workflow.watch.journal import FOLDER, HEARTBEAT, Entry, State
 from cocon.workflow.watch.results import METRICS_RULES, TABLE_RULES
+from cocon.workflow.watch.submissions import Submission
 
 #: The journals of so many runs stay, and those that were touched within a day.
 _KEPT = 5
@@ -51,9 +52,10 @@ class Journal:
         self._lock = threading.RLock()
         self._end = threading.Event()
 
-    def keep(self, schedule: Callable[[], bool]) -> bool:
+    def keep(self, schedule: Callable[[], bool], has_orphans: bool) -> bool:
         """Note the jobs that ``schedule`` runs, and return whether all have succeeded."""
-        _delete_old_journals()
+        if not has_orphans:  # an old journal may be all that knows them
+            _delete_old_journals()
         logger.addFilter(self._note_event)
         heart = threading.Thread(target=self._beat, daemon=True)
         heart.start()
@@ -97,6 +99,10 @@ class Journal:
                 gates=self._gates(nodes.values()),
             )
 
+    def note_submission(self, node: Any, submission: Submission) -> None:
+        """Note that a job has gone to a cluster, or what has become of it there."""
+        self._write("submission", job=self._workflow.dag.jobid(node), attempt=vars(submission))
+
     def _rule_of(self, node: Any) -> str:
         return self._own_name(node.rule.name)
 
@@ -138,9 +144,12 @@ class Journal:
         number = fields.get("jobid", -1)
         with self._lock:
             if event == "job_info" and number in self._unfinished:
-                self._logs[number] = next(iter(fields["log"]), "")
+                log = self._logs[number] = next(iter(fields["log"]), "")
                 title = fields["rule_msg"] or fields["rule_name"]
-                self._write("start", job=number, title=title, log=self._logs[number])
+                is_for_cluster = plans_for_cluster(self._workflow) and not self._unfinished[number].is_local
+                if not is_for_cluster:  # there, the job may be one of an earlier run
+                    position_file(log).unlink(missing_ok=True)
+                self._write("start", job=number, title=title, log=log, is_for_cluster=is_for_cluster)
             elif event == "job_error" and number in self._logs and not stopping.is_set():
                 # Snakemake names it again at the end, and a further attempt overwrites the log.
                 self._write("failure", job=number, last_words=last_words(Path(self._logs.pop(number))))

@@ -105,8 +105,8 @@ class Reruns:
         # Later, Snakemake adds the incomplete files of an interrupted run, whose work must be continued.
         self._forced_rules, self._forced_files = planning.forced_rules_and_files(self._workflow)
         self._project.is_forced = self.is_forced
-        planning.list_changes_by(self._workflow.dag, self._has_changed)
-        planning.summarise_by(self._workflow, self._has_changed, self.own_rules)
+        planning.list_changes_by(self._workflow.dag, self.has_changed)
+        planning.summarise_by(self._workflow, self.has_changed, self.own_rules)
         # Not the project's paths: to find whose table a variant shares, they would list its videos.
         paths = Paths(self._project.config)
         for dataset in self._project.config.datasets:
@@ -195,15 +195,18 @@ class Reruns:
         for (title, words), files in sorted(causes.items()):
             self.say_once(f"{title}: {words} {named(sorted(files))}".strip())
 
-    def before_jobs(self) -> None:
-        """Mark forced jobs and their successors as pending, and drop their caches."""
+    def before_jobs(self, begun: Collection[str]) -> None:
+        """Mark forced jobs and their successors as pending, and drop their caches, unless ``begun``."""
         dag = self._workflow.dag
+        self._prepared_nodes.update(
+            node for node in dag.needrun_jobs() if any(file in begun for file in node.output)
+        )
         nodes = [node for node in dag.needrun_jobs() if node not in self._prepared_nodes]
         self._prepared_nodes.update(nodes)
         # Nothing but the command line repeats these, so the next command would not know of them.
         forced = [node for node in nodes if dag.reason(node).forced or self._is_repeated_for_code(node)]
         # One that is out of date anyway is forced past a stop, and what follows it depends on what comes out.
-        current = [node for node in forced if not self._has_changed(node, "params")]
+        current = [node for node in forced if not self.has_changed(node, "params")]
         demanded = [*filter(self.is_node_forced, current), *filter(self._is_repeated_for_code, forced)]
         self._demanded_nodes.update(dag.bfs(dag.depending, *demanded))
         pending = {*forced, *filter(self.is_asked_for, dag.bfs(dag.depending, *forced))}
@@ -251,9 +254,9 @@ class Reruns:
         return self._job_functions.get(record_parameter) if callable(record_parameter) else None
 
     def _is_repeated_for_code(self, node: Any) -> bool:
-        return self._records.repeats_edited_code and self._has_changed(node, "code")
+        return self._records.repeats_edited_code and self.has_changed(node, "code")
 
-    def _has_changed(self, node: Any, kind: str) -> bool:
+    def has_changed(self, node: Any, kind: str) -> bool:
         """Return whether the ``code`` of a node has changed; for any other kind, its settings or videos."""
         jobs = [job for _, job in self.with_jobs([node])]
         if kind != "code":

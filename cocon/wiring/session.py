@@ -1,7 +1,7 @@
 """The life cycle of a run, which is the same on one machine, on a cluster and in a SLURM allocation.
 
-1. Under the locks, end the jobs that a killed run has left, and settle its results.
-2. Plan, check the plan, and lock its data sets.
+1. Under the locks, find the jobs that a killed run has left, and settle the results of those that have ended.
+2. Plan, check the plan, lock its data sets, and cancel the jobs that contradict it.
 3. Prepare the results, and run the jobs.
 4. However that ends, stop the jobs that are left, and settle again.
 
@@ -34,7 +34,7 @@ from cocon.text import messages
 from cocon.wiring import checked, cluster_jobs
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.edited_code import EditedCode
-from cocon.wiring.execution import Execution, speed_up_local_jobs
+from cocon.wiring.execution import Execution, keep_notes_on_node, speed_up_local_jobs
 from cocon.wiring.finished import FinishedResults
 from cocon.wiring.follower import Follower
 from cocon.wiring.forgotten_settings import ForgottenSettings
@@ -42,6 +42,7 @@ from cocon.wiring.journal import Journal
 from cocon.wiring.kept_run import KeptRun
 from cocon.wiring.machine import Machine
 from cocon.wiring.metadata import Metadata
+from cocon.wiring.orphans import Orphans
 from cocon.wiring.patches import cluster, conda, options, planning, rule_names, scheduler
 from cocon.wiring.plan import Plan
 from cocon.wiring.repairs import Repairs
@@ -111,7 +112,8 @@ class Session:
         self.request = Request(workflow, self.config, self.default_datasets, self.own_name)
         self._plan = Plan(workflow, self.project, self.request, self.machine, self.downloads, self.own_name)
         self._locks = RunLocks(Path.cwd())
-        self._finished = FinishedResults(workflow, self.project.records, self.reruns)
+        self._orphans = Orphans(workflow, self.reruns)
+        self._finished = FinishedResults(workflow, self.project.records, self.reruns, self._orphans)
         self._metadata = Metadata(workflow, self.project, self.reruns)
         self._forgotten_settings = ForgottenSettings(workflow, self.project, self.reruns)
         self._replacements = Replacements(
@@ -120,8 +122,8 @@ class Session:
         self._kept_run = KeptRun(workflow, self.project, self.reruns, self.request)
         follower = code_or(form_named(CLIPS).follower, Follower)
         self._follower = follower(workflow, self.project, self.reruns, self._locks)
-        self._execution = Execution(workflow)
         self._journal = Journal(workflow, self.project, self.own_name)
+        self._execution = Execution(workflow, self._orphans, self._journal.note_submission)
         self._process_guard = ExitStack()
         self._earlier_rules = {rule.name for rule in workflow.rules}
         self._own_rules: set[str] = set()
@@ -139,6 +141,7 @@ class Session:
             planning.around_planning(self.workflow, self._before_planning, self._after_planning)
             RequestTable(self.workflow, self.config.jobs.features.runtime_minutes).install()
             self.downloads.end_dry_run_with_notices()
+        keep_notes_on_node(self.workflow)
 
     @checked
     def _before_planning(self) -> None:
@@ -162,11 +165,14 @@ class Session:
         self._metadata.before_planning(self.reruns.own_rules)
 
     def _end_former_run(self) -> None:
-        """End the jobs of a killed run, and settle its results. A run that holds a lock is left alone."""
-        if self.machine.is_cluster() or cluster_jobs.may_be_left():
+        """Find the jobs of a killed run, and settle its results. A run that holds a lock is left alone."""
+        if cluster_jobs.may_be_left():
             with self._locks.locked_if_free(SHARED) as is_free:
                 if is_free:
-                    cluster_jobs.cancel_orphans()
+                    self._orphans.find()
+        self._settle_free_datasets()
+
+    def _settle_free_datasets(self) -> None:
         for dataset in self.config.datasets:
             if backups.are_left(self.project.records, dataset):
                 with self._locks.locked_if_free(dataset) as is_free:
@@ -178,6 +184,7 @@ class Session:
         self._check_plan()
         if not self.request.is_real_run:
             return
+        self._review_orphans()
         if self._plan.has_jobs or self._metadata.has_unsaved_records:
             self._lock()
             self._metadata.save_records()
@@ -192,6 +199,12 @@ class Session:
         scheduler.around_jobs(self.workflow, self._run_jobs)
         if self.downloads.are_awaited:
             planning.after_replanning(self.workflow.dag, self._after_download)
+
+    def _review_orphans(self) -> None:
+        if self._orphans:
+            self._locks.lock(SHARED)
+            self._orphans.cancel_outdated()
+            self._settle_free_datasets()
 
     def _check_plan(self) -> None:
         self.downloads.after_planning()
@@ -248,7 +261,7 @@ class Session:
     def _prepare_and_schedule(self, schedule: Callable[[], bool]) -> bool:
         self._prepare_results()
         with TrainingNews(self.own_name):
-            return schedule() if self.workflow.touch else self._journal.keep(schedule)
+            return schedule() if self.workflow.touch else self._journal.keep(schedule, bool(self._orphans))
 
     def _turn_of(self, node: Any) -> int | None:
         return (
@@ -261,7 +274,7 @@ class Session:
         self._plan.keep_backends()
         if not self.workflow.touch:
             self._metadata.remember_shards()
-            self.reruns.before_jobs()
+            self.reruns.before_jobs(self._orphans)
             self._follower.before_jobs()
             self.repairs.before_jobs()
             self._finished.before_jobs()
@@ -286,6 +299,7 @@ class Session:
         self.machine.warn_of_large_jobs()
         self.machine.prepare_conda()
         self._lock()
+        self._review_orphans()
         self._plan.check_prerequisites()
         self._metadata.save_records()
         self._prepare_results()

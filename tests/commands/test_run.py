@@ -24,6 +24,7 @@ from cocon.own.commands.run import run
 from cocon.own.commands.run_folder import describe_folder
 from cocon.own.commands.run_guide import Choices
 from cocon.own.folder.following import is_followed
+from cocon.text.progress import POSITION, note_position
 from tests import warm
 from tests.releases.archives import begin_with
 from tests.workflow.conftest import jobs_in, official_lists, shipped_with_few_shards, stand_in_videos
@@ -448,9 +449,12 @@ def test_a_job_says_how_far_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     log = tmp_path / "a.log"
     job = RunningJob("Pretraining", "encoders", [log], began=now)
     assert job.line(60) == "Pretraining, 0:00"
-    now, _ = 60.0, log.write_text("clips: epoch 2/30, loss 3.1")
+    monkeypatch.setenv(POSITION, f"{log}.position")
+    now = 60.0
+    note_position("epoch", 2, 30, 6.0)
     assert job.line(60) == "Pretraining, 1:00: epoch 2/30"
-    now, _ = 120.0, log.write_text("clips: epoch 2/30, loss 3.1\nclips: epoch 12/30, loss 2.9")
+    now = 120.0
+    note_position("epoch", 12, 30, 6.0)
     assert job.line(60) == "Pretraining, 2:00: epoch 12/30, about 2 min left"
     now = 150.0
     assert job.line(60) == "Pretraining, 2:30: epoch 12/30, about 80 s left"

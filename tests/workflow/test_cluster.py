@@ -20,7 +20,8 @@ OURS = "--signal=USR1@300"
 
 def job_of(rule: str, **resources: Any) -> Any:
     """A stand-in for one of Snakemake's jobs."""
-    job = Mock(is_group=lambda: False, threads=1, attempt=1)
+    job = Mock(is_group=lambda: False, threads=1, attempt=1, restart_times=2, benchmark=None)
+    job.input, job.output, job.params, job.log = [], [f"{rule}.out"], [], [f"{rule}.log"]
     job.name = job.rule.name = rule
     job.resources = {"mem_mb": 4000, "runtime": 240} | resources
     job.rule.workflow.resource_settings = SimpleNamespace(overwrite_threads={}, overwrite_resources={})
@@ -95,5 +96,7 @@ def test_the_time_limits_of_partitions(tmp_path: Path, monkeypatch: pytest.Monke
     pretend(tmp_path, monkeypatch, sinfo="printf '%s\\n' 'a*|30:00' 'b|4:00:00' 'c|2-01:00:00' 'd|infinite'")
     minutes = {name: partition.minutes for name, partition in partitions().items()}
     assert minutes == {"a": 30, DEFAULT_PARTITION: 30, "b": 240, "c": 2940, "d": float("inf")}
+    pretend(tmp_path, monkeypatch, sinfo="printf '%s\\n' 'a*|30:00|8000' 'a*|30:00|64000'")
+    assert partitions()["a"].memory_mb == 64000
     pretend(tmp_path, monkeypatch, sinfo="exit 1")
     assert partitions() == {}

@@ -8,10 +8,14 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
+from snakemake_interface_executor_plugins.executors.base import SubmittedJobInfo
 
 from cocon.errors import CoConError
 from cocon.machine.run_guard import stopping
+from cocon.machine.slurm_queue import OWN_CLUSTER
 from cocon.wiring import cluster_jobs
+from cocon.wiring.attempts import Attempts
+from cocon.wiring.orphans import Orphans
 from cocon.wiring.patches import job_ends
 from cocon.wiring.patches.submissions import Submissions
 from tests.machine.test_slurm import pretend
@@ -36,20 +40,24 @@ class Watched:
     """One job of an executor that decides nothing, and drops it at each check."""
 
     def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.chdir(folder)
+        Path(".snakemake").mkdir()
+        cluster_jobs.note_clusters([OWN_CLUSTER])
         self.folder = folder
         self.monkeypatch = monkeypatch
         self.has_results = False
         self.outcomes: list[str] = []
-        self.active = [Mock(external_jobid="7", job=job_of("extract"))]
         self.executor = Mock(
             run_uuid="run",
-            active_jobs=[],
             tmpdir=folder / "scripts",
             check_active_jobs=self.drop,
             report_job_success=lambda job: self.outcomes.append("finished"),
-            report_job_error=lambda job, message: self.outcomes.append("retried"),
+            report_job_error=lambda job, message: self.outcomes.append("failed"),
         )
-        job_ends.JobEnds(self.executor, lambda job: self.has_results).install()
+        attempts = Attempts(self.executor, lambda job: self.has_results, Orphans(None), Mock(), 240)
+        job_ends.JobEnds(self.executor, attempts)
+        self.active = [SubmittedJobInfo(job_of("extract"), "7")]
+        self.executor.report_job_submission(self.active[0])
 
     async def drop(self, jobs: list[Any]) -> AsyncIterator[Any]:
         for job in jobs[:0]:
@@ -78,11 +86,11 @@ def watched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Watched
 
 @pytest.mark.parametrize("has_results", [False, True])
 @pytest.mark.parametrize("state", [*FAILURES, "forgotten"])
-def test_an_ended_job_is_retried_unless_it_has_its_results(
+def test_an_ended_job_has_failed_unless_it_has_its_results(
     watched: Watched, state: str, has_results: bool
 ) -> None:
     watched.has_results = has_results
-    assert watched.outcome_of(state, state, state) == ["finished" if has_results else "retried"]
+    assert watched.outcome_of(state, state, state) == ["finished" if has_results else "failed"]
 
 
 def test_a_job_outlasts_a_requeue_and_an_outage(watched: Watched) -> None:
@@ -147,7 +155,7 @@ def test_a_retry_that_has_grown_too_large_fails_alone(watched: Watched) -> None:
     watched.active[0].job.attempt = 3
     watched.outcome_of("PENDING|MaxMemPerLimit")
     watched.executor.cancel_jobs.assert_called_once_with(watched.active)
-    assert watched.outcome_of("CANCELLED", "CANCELLED") == ["retried"]
+    assert watched.outcome_of("CANCELLED", "CANCELLED") == ["failed"]
     assert not watched.errors()
 
 
@@ -179,7 +187,7 @@ def test_jobs_that_were_left_are_cancelled_once_slurm_answers(
     pretend(tmp_path, monkeypatch, squeue="true")
     cluster_jobs.begin()
     pretend(tmp_path, monkeypatch, squeue="exit 1")
-    with pytest.raises(CoConError, match="cancels them once SLURM answers"):
+    with pytest.raises(CoConError, match="ends or awaits them once SLURM answers"):
         cluster_jobs.end(has_succeeded=False)
     queue = f"[ -e cancelled ] || echo '7|rule_extract|{tmp_path.resolve()}'"
     pretend(tmp_path, monkeypatch, squeue=queue, scancel='echo "$@" > cancelled')
@@ -192,7 +200,7 @@ def test_jobs_that_were_left_are_cancelled_once_slurm_answers(
 def two_clusters(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Job 7 runs on the cluster b once the file ``running`` exists. Any filter hides it."""
     monkeypatch.chdir(folder)
-    Path(".snakemake").mkdir()
+    Path(".snakemake").mkdir(exist_ok=True)
     is_shown = """env | grep -qE '^(SQUEUE_|SCANCEL_|SLURM_CLUSTERS)' && exit 0
 case "$*" in *--clusters=b*) ;; *) exit 0;; esac"""
     squeue = f"""{is_shown}
@@ -212,7 +220,7 @@ case "$*" in *%k*) echo '7|rule_extract|{folder.resolve()}';; *) echo '7|RUNNING
         ({}, {"SLURM_CLUSTERS": "all"}),
     ],
 )
-def test_a_job_on_another_cluster_is_awaited_and_the_next_run_cancels_it(
+def test_a_job_on_another_cluster_is_awaited_and_can_be_cancelled(
     watched: Watched, tmp_path: Path, resources: dict[str, str], variables: dict[str, str]
 ) -> None:
     monkeypatch = watched.monkeypatch
@@ -222,8 +230,10 @@ def test_a_job_on_another_cluster_is_awaited_and_the_next_run_cancels_it(
             killed_run.setenv(name, value)
         cluster_jobs.begin()
         assert "SQUEUE_PARTITION" not in os.environ, "the executor's own squeue would get it"
-        Submissions(watched.executor, print).install()
-        watched.executor._report_job_submission_threadsafe(Mock(job=Mock(resources=resources)))
+        watched.executor._report_job_submission_threadsafe = watched.executor.report_job_submission
+        Submissions(watched.executor, print)
+        watched.active[0].job.resources |= resources
+        watched.executor._report_job_submission_threadsafe(watched.active[0])
         Path("running").touch()
         for _ in range(3):
             asyncio.run(watched.check())

@@ -4,9 +4,12 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
+from cocon.wiring.attempts import Attempts
+from cocon.wiring.orphans import Orphans
 from cocon.wiring.patches import MissingInternalError, cluster, options, planning, scheduler
 from tests.conftest import RULE_FILES
 from tests.tiny import HMDB51, RECIPE
@@ -39,7 +42,7 @@ NEEDED_BY_PATCH = {
     "delete_omitfrom_jobs": options.request_last_outputs,
     "cleanup_metadata": lambda other: planning.forget_interruption(other, [Path("put_back")]),
     "expand_resources": lambda other: cluster.require_joined_options([other]),
-    "run_job": lambda other: cluster.supervise(other, 60, print),
+    "run_job": lambda other: Attempts(SimpleNamespace(workflow=Mock()), bool, Orphans(other), print, 60),
 }
 OPTIONAL_IN_PATCH = {
     "log_missing_metadata_info": lambda other: planning.set_rerun_triggers(other, []),
@@ -49,7 +52,6 @@ OPTIONAL_IN_PATCH = {
     "priority": lambda other: scheduler.prefer_gpu_jobs(other, str),
     "job_selector": scheduler.reserve_for_gpu_jobs,
     "_open_jobs": scheduler.wait_in_short_steps,
-    "print_job_error": lambda other: cluster.supervise(other, 60, print),
 }
 #: Snakemake itself still needs its internals, so they are hidden from the patches only.
 WITHOUT = """

@@ -8,6 +8,8 @@ from unittest.mock import Mock
 import pytest
 
 from cocon.errors import CoConError
+from cocon.machine.slurm_queue import OWN_CLUSTER
+from cocon.wiring import cluster_jobs
 from cocon.wiring.patches import submissions
 from tests.machine.test_slurm import pretend
 from tests.workflow.test_cluster import job_of
@@ -40,7 +42,7 @@ class Site:
         )
         monkeypatch.setattr(submissions, "logger", self.logger)
         monkeypatch.setattr(submissions.threading, "Timer", self._timer)
-        submissions.Submissions(self.executor, self.errors.append).install()
+        submissions.Submissions(self.executor, self.errors.append)
 
     def _sbatch(self, job: Any) -> None:
         self.offered.append(job)
@@ -70,6 +72,8 @@ class Site:
 @pytest.fixture
 def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Site:
     monkeypatch.chdir(tmp_path)
+    Path(".snakemake").mkdir()
+    cluster_jobs.note_clusters([OWN_CLUSTER])
     pretend(tmp_path, monkeypatch, squeue="true")
     return Site(monkeypatch)
 

@@ -13,13 +13,13 @@ from cocon.registry.views import view_named
 RuntimeMinutes = Annotated[
     PositiveInt,
     Field(
-        description="time limit of a job on a cluster, in minutes; rules without such a key never ask for "
+        description="time limit of a job on a cluster, in minutes; rules without such a key first ask for no "
         "more than is set for features; the defaults of extract and features grow with the data"
     ),
 ]
 
 _THREADS = "CPU cores of a job"
-_MEMORY = "memory of a job, MB, for a scheduler; doubled, then tripled on a retry"
+_MEMORY = "memory of a job, MB, for a scheduler; doubled for a retry after a lack of it"
 #: The threads per GPU that load photographs. Their JPEG takes three times as long to decode as flow.
 _PER_GPU_OF_JPEG = 8
 

@@ -43,8 +43,7 @@ class Running(Section):
     )
     copy_shards_to: str = Field(
         "",
-        description="a folder on the node's own disk, such as $TMPDIR, to which a training first copies its "
-        "shards, if they fit; empty: it reads them where they are",
+        description="a folder of the node, such as $TMPDIR, to copy the shards to if they fit; empty: none",
     )
     loggers: tuple[Literal["wandb", "mlflow"], ...] = Field(
         (), description="where the curves go in addition to log.jsonl and tensorboard/"

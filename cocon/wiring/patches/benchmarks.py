@@ -1,4 +1,4 @@
-"""A patch of Snakemake's benchmark files for the jobs of :mod:`cocon.machine.preloader`."""
+"""A patch of Snakemake's benchmark files for the jobs of :mod:`cocon.machine.preloader`, and SLURM steps."""
 
 import functools
 import os
@@ -8,15 +8,14 @@ from typing import Any
 
 from snakemake import benchmark
 
-from cocon.machine.forked_usage import Usage, forked_for
+from cocon.machine.forked_usage import Usage, forked_for, processes_of
 from cocon.wiring.patches import internal, optional, replace
 
 
 @functools.cache
 @optional()
 def count_forked_jobs() -> None:
-    """Add forked jobs to the figures of a rule. Snakemake samples only the descendants of its shell."""
-    sampled = internal(benchmark, "benchmarked")
+    """Add forked jobs and steps to the figures of a rule. Snakemake samples only its shell's descendants."""
 
     @contextmanager
     def benchmarked(pid: int | None = None, *arguments: Any, **options: Any) -> Iterator[Any]:
@@ -25,7 +24,12 @@ def count_forked_jobs() -> None:
         if usages:
             _add(record, usages)
 
-    replace(benchmark, "benchmarked", benchmarked)
+    def create_timer(timer: Any, *arguments: Any, **options: Any) -> None:
+        create(timer, *arguments, **options)
+        timer.main.children = lambda recursive: processes_of(timer.main.pid)
+
+    sampled = replace(benchmark, "benchmarked", benchmarked)
+    create = replace(internal(benchmark, "BenchmarkTimer"), "__init__", create_timer)
 
 
 def _add(record: Any, usages: Sequence[Usage]) -> None:

@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from cocon.errors import ConfigError
-from cocon.machine.run_guard import stopping
 from cocon.wiring import checked
 from cocon.wiring.cluster_requests import GPU_GRES
 from cocon.wiring.patches import internal, optional, replace
@@ -85,38 +84,19 @@ def _with_own_options(values: dict[str, Any]) -> dict[str, Any]:
     return values | {"slurm_extra": " ".join(in_order).strip()}
 
 
-def supervise(executor: Any, minutes: int, tell: Callable[[str], object]) -> None:
-    """Keep groups of jobs within a time limit, say why one has failed, and submit nothing after Ctrl-C.
-
-    Args:
-        executor: Snakemake's executor for the cluster.
-        minutes: the limit, as for :func:`limit_time_of_group`.
-        tell: prints a reason. Snakemake drops those of a group.
-    """
-    submit = internal(executor, "run_job")
-
-    def run_job(job: Any) -> None:
-        if not stopping.is_set():
-            limit_time_of_group(job, minutes)
-            submit(job)
-
-    def print_job_error(submitted: Any, msg: str | None = None, **named: Any) -> None:
-        if msg and submitted.job.is_group():
-            tell(f"{submitted.job.name}: {msg}")
-        print_error(submitted, msg, **named)
-
-    replace(executor, "run_job", run_job)
-    with optional():
-        print_error = internal(executor, "print_job_error")
-        replace(executor, "print_job_error", print_job_error)
-
-
 @optional()
 def limit_time_of_group(job: Any, minutes: int) -> None:
     """Let a group ask for these minutes at most, unless one of its jobs needs more, and not for their sum."""
     if job.is_group() and isinstance(total := job.resources.get("runtime"), int):
         allowed = max(minutes, *(member.resources.get("runtime", 0) for member in job))
-        internal(job, "_resources")["runtime"] = min(total, allowed)
+        ask_for(job, runtime=min(total, allowed))
+
+
+@optional()
+def ask_for(job: Any, **amounts: int) -> None:
+    """Replace resources of a job or a group for its next attempt, whichever setting they have come from."""
+    values = dict(job.resources.items()) | {name: amount for name, amount in amounts.items() if amount}
+    replace(job, "_resources", values if job.is_group() else type(job.resources)(fromdict=values))
 
 
 def named_clusters(job: Any) -> list[str]:

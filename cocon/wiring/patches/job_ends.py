@@ -5,13 +5,12 @@ the controller has forgotten, or that can never start. It drops all jobs if its 
 misses those that it is just asking about, submits those that it has lined up, and sleeps until its next
 query.
 
-With the patch, a forgotten job counts as finished if it has written its results and their record, and is
-retried otherwise. A job that can never start stops the run, unless it names several partitions: that only
-gives a warning.
+With the patch, such jobs have failed unless their results are written. A job that can never start stops the
+run, unless it names several partitions: that only gives a warning.
 """
 
 import shutil
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import suppress
 from typing import Any
 
@@ -20,11 +19,11 @@ from snakemake_interface_common.exceptions import WorkflowError
 
 from cocon.errors import CoConError
 from cocon.machine.run_guard import stopping
-from cocon.machine.slurm_queue import COMPLETED, FINAL_STATES, FORGOTTEN, HELD, PENDING, JobState, job_states
+from cocon.machine.slurm_queue import COMPLETED, FINAL_STATES, FORGOTTEN, HELD, PENDING, JobState
 from cocon.machine.slurm_reasons import VAGUE_REASON, is_unusual, obstacle_in
 from cocon.text.terminal import printable
-from cocon.wiring import cluster_jobs
-from cocon.wiring.cluster_requests import cannot_start, members_of
+from cocon.wiring.attempts import Attempts
+from cocon.wiring.cluster_requests import cannot_start
 from cocon.wiring.patches import internal, replace
 
 #: Seconds until a second look at a job. A final state may just precede a requeue, and a reason a better one.
@@ -32,38 +31,24 @@ _SECONDS_TO_CONFIRM = 10
 
 
 class JobEnds:
-    """Decides on the jobs that an ``executor`` leaves open.
+    """Decides on the jobs that an ``executor`` leaves open, by replacing its methods.
 
     Args:
         executor: Snakemake's executor for SLURM.
-        has_finished: tells whether one of Snakemake's jobs has written all its results in this run.
+        attempts: knows its jobs in the queue.
         longest_wait: the most seconds between two queries; None leaves it to the executor, which goes to 180.
     """
 
-    def __init__(
-        self, executor: Any, has_finished: Callable[[Any], bool], longest_wait: int | None = None
-    ) -> None:
+    def __init__(self, executor: Any, attempts: Attempts, longest_wait: int | None = None) -> None:
         self._executor = executor
+        self._attempts = attempts
         self._longest_wait = longest_wait
-        self._has_finished = has_finished
-        self._job_name = internal(executor, "run_uuid")
         self._submissions = internal(executor, "_job_submission_executor")
-        self._own_check = internal(executor, "check_active_jobs")
-        self._own_success = internal(executor, "report_job_success")
-        self._own_error = internal(executor, "report_job_error")
         self._end_scheduler = internal(executor, "workflow.scheduler.executor_error_callback")
-        #: by their numbers, the jobs of the latest check whose end has not been reported
-        self._open_jobs: dict[str, Any] = {}
         self._former_states: dict[str, JobState] = {}
         self._shown_reasons: set[tuple[str, str]] = set()
         self._is_controller_down = False
-
-    def install(self) -> None:
-        """Replace the executor's methods."""
-        executor = self._executor
-        replace(executor, "report_job_success", self._report_success)
-        replace(executor, "report_job_error", self._report_error)
-        replace(executor, "check_active_jobs", self._check)
+        self._own_check = replace(executor, "check_active_jobs", self._check)
         replace(executor, "cancel", self._cancel)
 
     def stop_run(self, error: CoConError) -> None:
@@ -74,61 +59,48 @@ class JobEnds:
         self._executor.shutdown = self._cancel  # what the scheduler calls; it would wait for the next query
         self._end_scheduler(WorkflowError(printable(error, keep="\n")))
 
-    def _report_success(self, submitted: Any) -> None:
-        self._open_jobs.pop(submitted.external_jobid, None)
-        self._own_success(submitted)
-
-    def _report_error(self, submitted: Any, msg: str | None = None, **named: Any) -> None:
-        """Have a job retried, unless it has done its work before SLURM ended it."""
-        self._open_jobs.pop(submitted.external_jobid, None)
-        members = members_of(submitted.job)
-        if all(map(self._has_finished, members)):
-            for job in members:
-                if job.benchmark:  # Snakemake writes it after the command, and insists on it
-                    job.benchmark.touch_or_create()
-            self._own_success(submitted)
-        elif not stopping.is_set():
-            self._own_error(submitted, msg, **named)
-
     async def _check(self, active_jobs: list[Any]) -> AsyncIterator[Any]:
         """Report the jobs that have ended, and yield the others."""
-        self._open_jobs = {submitted.external_jobid: submitted for submitted in active_jobs}
         async for _ in self._own_check(active_jobs):
             pass
         if self._longest_wait and (wait := self._executor.next_seconds_between_status_checks):
             self._executor.next_seconds_between_status_checks = min(wait, self._longest_wait)
-        states = self._states_of_open_jobs()
-        for number, state in states.items():
-            if state.name == PENDING:
-                self._explain_wait(number, state.reason)
-            else:
-                self._follow(number, state.name)
+        states = self._ask_about([submitted.job for submitted in active_jobs])
+        for submitted in self._still_open(active_jobs):
+            state = states.get(submitted.external_jobid)
+            if state and state.name == PENDING:
+                self._explain_wait(submitted, state.reason)
+            elif state:
+                self._follow(submitted, state.name)
         self._former_states = states
-        for submitted in self._open_jobs.values():
+        for submitted in self._still_open(active_jobs):
             yield submitted
 
-    def _states_of_open_jobs(self) -> dict[str, JobState]:
-        if not self._open_jobs or stopping.is_set():
+    def _still_open(self, jobs: list[Any]) -> list[Any]:
+        return [submitted for submitted in jobs if self._attempts.open.get(submitted.job) is submitted]
+
+    def _ask_about(self, jobs: list[Any]) -> dict[str, JobState]:
+        if not jobs or stopping.is_set():
             return {}
         try:
-            listed = job_states(self._job_name, cluster_jobs.clusters())
+            states = self._attempts.states_of(jobs)
         except CoConError as error:
             if not self._is_controller_down:
                 logger.warning(f"the run waits until SLURM answers again: {error.message}")
             self._is_controller_down = True
             return {}
         self._is_controller_down = False
-        return {number: listed.get(number, JobState(FORGOTTEN)) for number in self._open_jobs}
+        return states
 
     def _former_state(self, number: str) -> JobState:
         return self._former_states.get(number, JobState(PENDING))
 
-    def _explain_wait(self, number: str, reason: str) -> None:
+    def _explain_wait(self, submitted: Any, reason: str) -> None:
         """Stop the run if a pending job can never start, and name any other unusual reason once."""
-        if reason == VAGUE_REASON and self._former_state(number).reason != reason:
+        if reason == VAGUE_REASON and self._former_state(submitted.external_jobid).reason != reason:
             self._executor.next_seconds_between_status_checks = _SECONDS_TO_CONFIRM
             return
-        job = self._open_jobs[number].job
+        job = submitted.job
         # SLURM gives the reason of one partition, though another of the job's may take it.
         has_choice = "," in str(job.resources.get("slurm_partition", ""))
         obstacle = None if has_choice else obstacle_in(reason)
@@ -137,13 +109,13 @@ class JobEnds:
         elif obstacle:  # a later attempt asks for more than the settings do, so only that attempt fails
             logger.warning(cannot_start(job, obstacle, reason).message)
             with suppress(WorkflowError):  # the next check tries again
-                self._executor.cancel_jobs([self._open_jobs[number]])
+                self._executor.cancel_jobs([submitted])
         elif is_unusual(reason) and (job.name, reason) not in self._shown_reasons:
             self._shown_reasons.add((job.name, reason))
             logger.warning(f"SLURM keeps {job.name} waiting: {reason}")
 
-    def _follow(self, number: str, state: str) -> None:
-        submitted = self._open_jobs[number]
+    def _follow(self, submitted: Any, state: str) -> None:
+        number = submitted.external_jobid
         title = f"SLURM job {number} ({submitted.job.name})"
         former_state = self._former_state(number).name
         if state == HELD and former_state != HELD:
@@ -153,17 +125,16 @@ class JobEnds:
         if former_state not in FINAL_STATES:
             self._executor.next_seconds_between_status_checks = _SECONDS_TO_CONFIRM
         elif COMPLETED in (state, former_state):
-            self._report_success(submitted)
+            self._executor.report_job_success(submitted)
         else:
             end = "is no longer known to SLURM" if state == FORGOTTEN else f"has ended as {state}"
             logger.warning(f"{title} {end}")
-            self._report_error(submitted)
+            self._executor.report_job_error(submitted)
 
     def _cancel(self) -> None:
         executor = self._executor
         executor.wait = False  # ends its thread of queries, for which nothing need wait
         self._submissions.shutdown(cancel_futures=True)
-        jobs = self._open_jobs | {submitted.external_jobid: submitted for submitted in executor.active_jobs}
         with suppress(WorkflowError):  # the run looks at the queue afterwards
-            executor.cancel_jobs(list(jobs.values()))
+            executor.cancel_jobs(list(self._attempts.open.values()))
         shutil.rmtree(executor.tmpdir, ignore_errors=True)

@@ -1,7 +1,7 @@
 """A patch of Snakemake's SLURM executor, by which a job waits until SLURM takes it.
 
 The executor has no setting for this. To it, every failure of sbatch is one of the job, which is then tried
-again at once and with more memory, until its attempts are used up.
+again at once, until its attempts are used up.
 
 With the patch, a job is offered again at least once a minute while the controller is busy or down, or the
 user's queue is full. A job whose answer was lost is not sent twice. Any other refusal, also that of a retry's
@@ -58,7 +58,7 @@ class _Line:
 
 
 class Submissions:
-    """Submits the jobs of an ``executor``, one at a time.
+    """Submits the jobs of an ``executor`` one at a time, by replacing its methods.
 
     Args:
         executor: Snakemake's executor for SLURM.
@@ -66,25 +66,18 @@ class Submissions:
     """
 
     def __init__(self, executor: Any, stop_run: Callable[[CoConError], None]) -> None:
-        self._executor = executor
         self._stop_run = stop_run
         self._job_name = internal(executor, "run_uuid")
         self._threads = internal(executor, "_job_submission_executor")
-        self._own_submit = internal(executor, "run_job")
-        self._own_note = internal(executor, "_report_job_submission_threadsafe")
-        self._own_error = internal(executor, "_report_job_error_threadsafe")
         self._lock = threading.Lock()
         self._lines: dict[str, _Line] = defaultdict(_Line)
         #: the numbers of all jobs that SLURM is known to have taken
         self._numbers: set[str] = set()
         #: the refusals that have been shown since jobs began to wait
         self._shown: set[str] = set()
-
-    def install(self) -> None:
-        """Replace the executor's methods."""
-        replace(self._executor, "run_job", self._line_up)
-        replace(self._executor, "_report_job_submission_threadsafe", self._note_submission)
-        replace(self._executor, "_report_job_error_threadsafe", self._note_failure)
+        self._own_note = replace(executor, "_report_job_submission_threadsafe", self._note_submission)
+        self._own_error = replace(executor, "_report_job_error_threadsafe", self._note_failure)
+        self._own_submit = replace(executor, "run_job", self._line_up)
         logger.addFilter(_is_no_traceback)
 
     def _line_up(self, job: Any) -> None:

@@ -8,7 +8,7 @@ finished.
 import logging
 import os
 import shutil
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -59,11 +59,13 @@ def _folder_of(records: Records, job: Job) -> Path:
     return records.root / job.dataset / _FOLDER / fingerprint(job.results[0])
 
 
-def settle(records: Records, dataset: str) -> list[Path]:
-    """Put back the outputs that were not replaced, delete the backups, and return what was put back."""
+def settle(records: Records, dataset: str, in_progress: Collection[Path] = ()) -> list[Path]:
+    """Put back the outputs that were not replaced, and return them. Only backups ``in_progress`` stay."""
     folder = records.root / dataset / _FOLDER
     restored = []
     for backup in sorted(folder.glob("*/")):
+        if any(records.root / name in in_progress for name in read(backup / _INDEX).get("outputs", ())):
+            continue
         try:
             restored += _restore_unless_replaced(records, backup)
             _remove(backup / _INDEX)

@@ -1,20 +1,18 @@
-"""Reads from the log of a job how far it is, or why it has failed."""
+"""Reads how far a job is from the file beside its log, and why it has failed from the log."""
 
+import json
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 _TAIL = 10  # lines of a failed job's log
 #: how errors begin in a log
 _ERROR = re.compile(r"error: |(?:cocon|view-extractors) [\w-]+: ")
-#: how programs of this project log how far they are: a training, an extraction, the renderer
-_POSITION = re.compile(r"(?P<unit>epoch |\[|rendered )(?P<done>\d+)(?:/| of )(?P<total>\d+)")
-_UNITS = {"epoch ": "epoch", "[": "video", "rendered ": "clip"}
-#: the end of the line of an epoch
-_TIMES = re.compile(r"data (?P<data>[\d.]+) s, compute (?P<compute>[\d.]+) s, (?P<speed>[\d.]+) clips/s")
-#: Bytes. They hold an epoch's line and the warnings that may follow it.
-_END = 5000
+#: how we, Python and SLURM name a lack of memory. More of it would not help a GPU that is full.
+_NO_MEMORY = re.compile(
+    r"(not enough|lack of) memory|MemoryError|oom.kill|Out Of Memory|exceeded memory limit"
+)
 
 
 class Position(NamedTuple):
@@ -25,30 +23,23 @@ class Position(NamedTuple):
     total: int
 
 
-class Epoch(NamedTuple):
-    """The last epoch of a training: its seconds, its clips per second, and its share of waiting for data."""
+def position_file(log: Path | str) -> Path:
+    """Return the file in which the job with this log keeps its position."""
+    return Path(f"{log}.position")
 
-    seconds: float
-    clips_per_second: float
-    waiting: float
+
+def progress_in(log: Path | str) -> dict[str, Any]:
+    """Return what a job has last given to :func:`cocon.text.progress.note_position`, if anything."""
+    try:
+        return dict(json.loads(position_file(log).read_bytes()))
+    except (OSError, ValueError):
+        return {}
 
 
 def position_in(log: Path) -> Position | None:
-    """Return how far a job is, if its log says that."""
-    matches = list(_POSITION.finditer(_read_end(log, _END)))
-    if not matches:
-        return None
-    last = matches[-1]
-    return Position(_UNITS[last["unit"]], int(last["done"]), int(last["total"]))
-
-
-def epoch_in(log: Path) -> Epoch | None:
-    """Return the times of a training's last epoch, if it has finished one."""
-    matches = list(_TIMES.finditer(_read_end(log, _END)))
-    if not matches:
-        return None
-    data, compute, speed = map(float, matches[-1].groups())
-    return Epoch(data + compute, speed, data / (data + compute or 1))
+    """Return how far the job with this log is, if it has said that."""
+    progress = progress_in(log)
+    return Position(progress["unit"], progress["done"], progress["total"]) if progress else None
 
 
 def last_words(log: Path) -> list[str]:
@@ -61,6 +52,11 @@ def last_words(log: Path) -> list[str]:
 def names_error(lines: Sequence[str]) -> bool:
     """Return whether the last words of a job have an error of ours, or one of Python."""
     return any(_ERROR.match(line) or "Error" in line for line in lines)
+
+
+def names_memory(*logs: Path) -> bool:
+    """Return whether one of some logs, of jobs or of SLURM, ends with a lack of memory."""
+    return any(_NO_MEMORY.search(_read_end(log, 10_000)) for log in logs)
 
 
 def _read_end(log: Path, size: int) -> str:

@@ -1,8 +1,8 @@
 """The journal of a run: ``.snakemake/journals/<time>-<process>.jsonl``, with a JSON object per event.
 
 The run begins it with its ``plan``, and notes a new one after a download. Then follow the ``start``,
-``finish`` and ``failure`` of jobs, and the ``end``. It also touches the file, so that other machines see that
-it lives.
+``finish`` and ``failure`` of jobs, each state of a ``submission`` to a cluster, and the ``end``.
+It also touches the file, so that other machines see that it lives.
 """
 
 import platform
@@ -14,6 +14,8 @@ from typing import Any
 
 from cocon import system
 from cocon.evaluation.training_notes import read_lines
+from cocon.machine.slurm_queue import JobState
+from cocon.workflow.watch.submissions import Submission
 
 FOLDER = Path(".snakemake/journals")
 #: The run touches its journal so often, in seconds.
@@ -50,9 +52,10 @@ class Entry:
         result: its file of metrics, or its table; "" if it makes neither.
         title: what it does; known once it has started, as are the next two.
         log: its log.
-        began: its start or submission, in seconds since 1970.
+        began: its start, in seconds since 1970.
         last_words: the end of its log when it last failed; None if it never has.
         failed: when that was.
+        attempts: its submissions to a cluster.
     """
 
     rule: str
@@ -67,6 +70,7 @@ class Entry:
     began: float = 0.0
     last_words: list[str] | None = None
     failed: float = 0.0
+    attempts: list[Submission] = field(default_factory=list)
 
     @property
     def is_done(self) -> bool:
@@ -107,6 +111,12 @@ class Run:
         return self.state == State.RUNNING
 
     @property
+    def submissions(self) -> list[Submission]:
+        """The last attempts at its unfinished jobs on a cluster. A run that ends has cancelled them."""
+        jobs = self.jobs.values() if self.state in (State.RUNNING, State.KILLED) else ()
+        return [job.attempts[-1] for job in jobs if job.attempts and not job.is_done]
+
+    @property
     def datasets(self) -> set[str]:
         """The data sets whose files it reads or writes."""
         return {job.dataset for job in self.jobs.values() if job.dataset}
@@ -115,7 +125,13 @@ class Run:
 def read_runs(working_folder: Path = Path()) -> list[Run]:
     """Return the runs that have a journal in a working folder, the newest first."""
     files = sorted((working_folder / FOLDER).glob("*.jsonl"), reverse=True)
-    return list(filter(None, map(_read_run, files)))
+    runs = list(filter(None, map(_read_run, files)))
+    newest: dict[str, Entry] = {}
+    for job in (job for run in runs for job in run.jobs.values() if job.attempts):
+        if newest.setdefault(job.attempts[-1].outputs[0], job) is not job:  # a later run has taken it over
+            job.attempts = []
+            job.state = State.DONE if job.is_done else State.STOPPED
+    return runs
 
 
 def _read_run(file: Path) -> Run | None:
@@ -132,7 +148,7 @@ def _read_run(file: Path) -> Run | None:
     if run.is_alive and (is_gone or time.time() - touched > _SILENCE):
         run.state = State.KILLED
     for job in run.jobs.values():
-        if job.state == State.RUNNING and not run.is_alive:
+        if job.state in (State.RUNNING, State.QUEUED) and not run.is_alive:
             job.state = State.STOPPED
     return run
 
@@ -141,14 +157,19 @@ def _apply(event: dict[str, Any], run: Run) -> None:
     job = run.jobs.get(event.get("job", -1))
     match event["event"]:
         case "plan":
-            run.jobs = {int(number): Entry(**entry) for number, entry in event["jobs"].items()}
+            jobs = {int(number): Entry(**entry) for number, entry in event["jobs"].items()}
+            run.jobs = {key: new if new.is_done else run.jobs.get(key, new) for key, new in jobs.items()}
             run.gates = event["gates"]
             run.awaits_download = event["awaits_download"]
         case "start" if job:
-            job.state = State.RUNNING
+            job.state = State.WAITING if event.get("is_for_cluster") else State.RUNNING
             job.title = event["title"]
             job.log = event["log"]
             job.began = event["at"]
+        case "submission" if job:
+            job.state = State.QUEUED if job.state == State.WAITING else job.state
+            attempt = Submission(**event["attempt"] | {"state": JobState(*event["attempt"]["state"])})
+            job.attempts = [*(former for former in job.attempts if former.at != attempt.at), attempt]
         case "finish" if job:
             job.state = State.DONE
         case "failure" if job:

@@ -2,15 +2,19 @@
 
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from cocon.errors import CoConError
 from cocon.evaluation.accuracy_table import grouped
+from cocon.machine.slurm_queue import COMPLETED, HELD, PENDING
 from cocon.registry.pretrainings import STAGE1
 from cocon.registry.rules import FINETUNING, STAGE2, RunStage, rule_named
-from cocon.workflow.watch.job_logs import epoch_in, position_in
+from cocon.workflow.watch.job_logs import last_words, position_in, progress_in
 from cocon.workflow.watch.journal import Entry, Run, State
 from cocon.workflow.watch.results import results_of
+from cocon.workflow.watch.submissions import refresh
 from cocon.workflow.watch.time_left import Speeds
 
 #: The trainings take most of a run, so each has a line of its own.
@@ -20,8 +24,13 @@ _ORDER = (
     *(_TRAININGS[STAGE1], _TRAININGS[STAGE2], RunStage.ENCODERS, _TRAININGS[FINETUNING]),
     *(RunStage.ACCURACIES, RunStage.TIMELINES, RunStage.REPORT, RunStage.MODEL),
 )
-#: Seconds by which the clock of a cluster's disk may lag behind.
-_CLOCK_ERROR = 5
+
+
+def at_work(runs: Sequence[Run]) -> list[Run]:
+    """Return the runs that are alive or have jobs in a queue, and bring all such jobs up to date."""
+    with suppress(CoConError):  # on a machine without SLURM, the journal has to do
+        refresh(job for run in runs for job in run.submissions)
+    return [run for run in runs if run.is_alive or not all(job.state.is_final for job in run.submissions)]
 
 
 def status_of(run: Run) -> dict[str, Any]:
@@ -29,8 +38,9 @@ def status_of(run: Run) -> dict[str, Any]:
     now = time.time()
     jobs = list(run.jobs.values())
     for job in jobs:
-        if run.is_cluster and job.state == State.RUNNING and not _has_begun_its_log(job):
-            job.state = State.QUEUED
+        if job.attempts and job.state == (State.QUEUED if run.is_alive else State.STOPPED):
+            _follow_scheduler(job, run)
+    queued = [job for job in jobs if job.state == State.QUEUED]
     speeds = Speeds(run, now)
     by_stage = grouped(jobs, _stage_of)
     stages = [_stage(name, by_stage[name], speeds) for name in _ORDER if name in by_stage]
@@ -46,6 +56,7 @@ def status_of(run: Run) -> dict[str, Any]:
         "is_cluster": run.is_cluster,
         "stages": stages,
         "running": [_running(job, speeds, now) for job in jobs if job.state == State.RUNNING],
+        "queued": [_described(job) | {"seconds": now - job.began} for job in queued],
         "failed": [_failed(job) for job in jobs if job.last_words is not None and not job.is_done],
         "results": [
             {
@@ -60,11 +71,19 @@ def status_of(run: Run) -> dict[str, Any]:
     }
 
 
-def _has_begun_its_log(job: Entry) -> bool:
-    try:
-        return Path(job.log).stat().st_mtime >= job.began - _CLOCK_ERROR
-    except OSError:
-        return False
+def _follow_scheduler(job: Entry, run: Run) -> None:
+    """Give a submitted job the state that its scheduler has for it, which its run may not have learned."""
+    state = job.attempts[-1].state
+    if state.name == COMPLETED:
+        job.state = State.DONE
+    elif run.state not in (State.RUNNING, State.KILLED):  # it has cancelled its jobs
+        return
+    elif state.is_final:
+        job.state = State.FAILED
+        job.last_words = last_words(Path(job.log)) if state.started else []
+    else:
+        job.state = State.QUEUED if state.name in (PENDING, HELD, "REQUEUED") else State.RUNNING
+        job.began = state.started or state.submitted or job.began
 
 
 def _stage_of(job: Entry) -> str:
@@ -86,23 +105,22 @@ def _stage(name: str, jobs: Sequence[Entry], speeds: Speeds) -> dict[str, Any]:
 
 def _running(job: Entry, speeds: Speeds, now: float) -> dict[str, Any]:
     position = position_in(Path(job.log))
-    epoch = epoch_in(Path(job.log))
+    progress = progress_in(job.log)
     return {
-        "job": job.title,
-        "stage": _stage_of(job),
-        "log": job.log,
+        **_described(job),
         "seconds": now - job.began,
         "position": position._asdict() if position else None,
-        "clips_per_second": epoch.clips_per_second if epoch else None,
-        "waiting_for_data": epoch.waiting if epoch else None,
-        "seconds_left": speeds.left_by_log(job),
+        "clips_per_second": progress.get("clips_per_second"),
+        "waiting_for_data": progress.get("waiting"),
+        "seconds_left": speeds.left_by_position(job),
     }
 
 
 def _failed(job: Entry) -> dict[str, Any]:
-    return {
-        "job": job.title,
-        "log": job.log,
-        "last_words": job.last_words,
-        "is_tried_again": job.state in (State.RUNNING, State.QUEUED),
-    }
+    is_tried_again = job.state in (State.RUNNING, State.QUEUED, State.WAITING)
+    return {**_described(job), "last_words": job.last_words, "is_tried_again": is_tried_again}
+
+
+def _described(job: Entry) -> dict[str, Any]:
+    attempts = [{"number": attempt.number, "state": attempt.state._asdict()} for attempt in job.attempts]
+    return {"job": job.title, "stage": _stage_of(job), "log": job.log, "attempts": attempts}

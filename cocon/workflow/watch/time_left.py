@@ -1,6 +1,6 @@
 """Estimates the time that the jobs of a run still take, from nothing but measured speeds.
 
-A job takes as long as its own log says, or else as the finished and running jobs that are most like it, or
+A job takes as long as it says itself, or else as the finished and running jobs that are most like it, or
 else as the run's smoke test has measured.
 """
 
@@ -14,7 +14,7 @@ from typing import NamedTuple
 from cocon.errors import CoConError
 from cocon.files import read_json
 from cocon.registry.rules import rule_named
-from cocon.workflow.watch.job_logs import epoch_in, position_in
+from cocon.workflow.watch.job_logs import progress_in
 from cocon.workflow.watch.journal import Entry, Run, State
 
 #: So many finished jobs of a kind are asked, since each is a file to open.
@@ -67,19 +67,16 @@ class Speeds:
                 return None
         return max([sum(cost.work for cost in costs), *(cost.seconds for cost in costs)])
 
-    def left_by_log(self, job: Entry) -> float | None:
-        """Return the seconds that a running job still takes by its own log, if that tells."""
-        position = position_in(Path(job.log))
-        whole = self._whole_by_log(job)
-        if not position or whole is None:
+    def left_by_position(self, job: Entry) -> float | None:
+        """Return the seconds that a running job still takes by its own position, if it has one."""
+        if not (progress := progress_in(job.log)):
             return None
-        since_last_line = self._now - _changed(job.log)
-        unit = whole / position.total
-        return max(0.0, unit * (position.total - position.done) - min(since_last_line, unit))
+        since = min(self._now - progress["at"], progress["seconds"])
+        return float(progress["seconds"] * (progress["total"] - progress["done"]) - since)
 
     def _cost(self, job: Entry) -> _Cost | None:
         is_running = job.state == State.RUNNING
-        seconds = self.left_by_log(job) if is_running else None
+        seconds = self.left_by_position(job) if is_running else None
         if seconds is None:
             means = map(self._seconds_of_alike, _likeness_keys(job))
             seconds = next(filter(None, means), None)
@@ -90,20 +87,9 @@ class Speeds:
 
     def _mean_seconds(self, key: tuple[object, ...]) -> float | None:
         jobs = sorted(self._alike.get(key, ()), key=lambda job: not job.is_done)[:_SAMPLE]
-        measured = [_seconds_in(job.benchmark) if job.is_done else self._whole_by_log(job) for job in jobs]
+        measured = [_seconds_in(job.benchmark) if job.is_done else _whole_of(job) for job in jobs]
         known = [seconds for seconds in measured if seconds is not None]
         return mean(known) if known else None
-
-    def _whole_by_log(self, job: Entry) -> float | None:
-        """Return the seconds of a running job from its start to its end, at its speed so far."""
-        position = position_in(Path(job.log))
-        if not position or not position.done:
-            return None
-        if epoch := epoch_in(Path(job.log)):
-            return epoch.seconds * position.total
-        if self._run.is_cluster:  # its time in the queue is not known
-            return None
-        return (_changed(job.log) - job.began) / position.done * position.total
 
     def _cost_in_trial(self, rule: str) -> _Cost | None:
         """Return the mean cost of a rule's jobs by the smoke test; see :mod:`cocon.planning.trial`."""
@@ -129,11 +115,10 @@ def _is_long(job: Entry) -> bool:
     return bool(rule.trains or rule.writes_videos) or job.rule.startswith("extract")
 
 
-def _changed(file: str) -> float:
-    try:
-        return Path(file).stat().st_mtime
-    except OSError:
-        return 0.0
+def _whole_of(job: Entry) -> float | None:
+    """Return the seconds of a running job from its start to its end, at its speed so far."""
+    progress = progress_in(job.log)
+    return progress["seconds"] * progress["total"] if progress else None
 
 
 def _seconds_in(benchmark: str) -> float | None:

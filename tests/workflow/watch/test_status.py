@@ -4,6 +4,7 @@ import json
 import os
 import platform
 from dataclasses import asdict
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -15,11 +16,16 @@ from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.files import write_json, write_text
+from cocon.machine.slurm_queue import JobState
 from cocon.workflow.watch.journal import FOLDER, Entry, State, read_runs
 from cocon.workflow.watch.status import status_of
+from cocon.workflow.watch.submissions import Submission, note_of
+from tests.machine.test_slurm import pretend
 
 NOW = 1_000_000.0
 EPOCH = "stage1 rgb: epoch 10/100, loss 1.2, data 9.0 s, compute 27.0 s, 250.0 clips/s\n"
+POSITION = {"unit": "epoch", "done": 10, "total": 100, "seconds": 36, "at": NOW - 6}
+POSITION |= {"clips_per_second": 250, "waiting": 0.25}
 
 
 @pytest.fixture(autouse=True)
@@ -73,7 +79,8 @@ def printed(capsys: pytest.CaptureFixture[str]) -> str:
 
 def test_a_training_has_its_epoch_its_speed_and_its_time(capsys: pytest.CaptureFixture[str]) -> None:
     jobs = [done("extract"), waiting("pretrain_stage1", "rgb"), waiting("pretrain_stage2")]
-    journal(jobs, start(1, file("a.log", EPOCH, age=6)))
+    file("a.log.position", json.dumps(POSITION))
+    journal(jobs, start(1, "a.log"))
     assert status()["running"][0]["seconds_left"] == 90 * 36 - 6
     said = printed(capsys)
     assert "views done 1/1 stage 1 1 running 0/1 54 min stage 2 waiting 0/1 ?" in said
@@ -100,11 +107,103 @@ def test_a_stage_that_has_not_begun_takes_what_the_smoke_test_says() -> None:
     assert (status()["seconds_left"], status()["not_measured"]) == (3 * 3600, [])
 
 
-def test_on_a_cluster_a_job_is_queued_until_it_begins_its_log() -> None:
-    logs = [file("new.log", EPOCH), file("former.log", EPOCH, age=500), "none.log"]
-    journal(3 * [waiting("finetune")], *(start(*job) for job in enumerate(logs)), is_cluster=True)
-    (stage,) = status()["stages"]
-    assert (stage["running"], stage["queued"]) == (1, 2)
+def submitted(number: str, state: str = "PENDING", name: str = "run") -> list[dict[str, Any]]:
+    """The events by which job 0 goes to a cluster."""
+    known = JobState(state, submitted=NOW - 400)
+    attempt = Submission(number, name, [""], "", ["a.out"], [], "", NOW - 400 + int(number), known)
+    submission = {"event": "submission", "job": 0, "attempt": vars(attempt)}
+    return [start(0, "a.log") | {"is_for_cluster": True}, submission]
+
+
+def row_of_squeue(state: str, reason: str = "None", node: str = "gpu3") -> str:
+    times = (datetime.fromtimestamp(NOW - age).isoformat() for age in (400, 72, 0))
+    return f"echo '7|{state}|{reason}|{node}|gpu|{'|'.join(times)}'"
+
+
+@pytest.mark.parametrize("age", [0, 999], ids=["alive", "killed"])
+@pytest.mark.parametrize(
+    ("squeue", "stage", "words"),
+    [
+        (
+            ("PENDING", "BeginTime", ""),
+            "1 queued",
+            "attempt 1: PENDING (BeginTime) for 6 min 40 s",
+        ),
+        (("RUNNING",), "1 running", "job 7, attempt 1: RUNNING on gpu3 for 1 min 12 s, epoch 10/100"),
+        (("TIMEOUT",), "1 failed", "It has reached its time limit"),
+        (("CANCELLED",), "1 failed", "It was cancelled"),
+        (("COMPLETED",), "done", "1/1"),
+    ],
+)
+def test_a_submitted_job_has_the_state_that_slurm_has_now(
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+    age: int,
+    squeue: tuple[str, ...],
+    stage: str,
+    words: str,
+) -> None:
+    file("a.log.position", json.dumps(POSITION))
+    journal([waiting("finetune")], *submitted("7", "RUNNING"), is_cluster=True, age=age)
+    pretend(Path.cwd(), monkeypatch, squeue=row_of_squeue(*squeue))
+    said = printed(capsys)
+    assert f"fine-tuning {stage}" in said
+    assert words in said
+    assert "lack of memory" not in said
+    assert ("clips/s" in said) == (stage == "1 running")
+
+
+def test_a_job_waits_until_it_is_submitted_and_keeps_its_state_while_slurm_is_silent(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pretend(Path.cwd(), monkeypatch, squeue="exit 1")
+    journal([waiting("finetune")], submitted("7")[0], is_cluster=True)
+    assert "fine-tuning waiting" in printed(capsys)
+    failure = {"event": "failure", "at": NOW, "job": 0, "last_words": []}
+    journal(
+        [waiting("finetune")], *submitted("6", "OUT_OF_MEMORY"), failure, *submitted("7"), is_cluster=True
+    )
+    said = printed(capsys)
+    assert "FAILED, and is tried again: Job 0 job 7, attempt 2: PENDING (It has run out of memory.)" in said
+
+
+@pytest.mark.parametrize(
+    ("name", "note", "stage"),
+    [
+        ("", "", "1 queued"),
+        ("", "RUNNING", "1 running"),
+        ("", "FAILED", "1 failed"),
+        ("", "COMPLETED", "done"),
+        ("forgotten by SLURM", "RUNNING", "1 failed"),
+        ("forgotten by SLURM", "COMPLETED", "done"),
+    ],
+)
+def test_a_job_that_slurm_does_not_list_has_the_state_of_its_note(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, name: str, note: str, stage: str
+) -> None:
+    pretend(Path.cwd(), monkeypatch, squeue="true")
+    journal([waiting("finetune")], *submitted("7", name=name), is_cluster=True, age=999)
+    if note:
+        write_json(note_of("a.out"), {"name": note, "node": "gpu3", "started": NOW - 72})
+    assert f"fine-tuning {stage}" in printed(capsys)
+
+
+def test_a_new_plan_keeps_what_is_known_of_unfinished_jobs() -> None:
+    jobs = dict(enumerate(map(asdict, [waiting("extract"), done("get")])))
+    replanned = {"event": "plan", "jobs": jobs, "gates": {}, "awaits_download": False}
+    journal([waiting("extract"), waiting("get")], *submitted("7"), start(1, "b.log"), replanned)
+    assert [stage["state"] for stage in status()["stages"]] == ["done", "queued"]
+
+
+def test_a_killed_run_is_shown_until_another_has_taken_over_its_jobs(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pretend(Path.cwd(), monkeypatch, squeue=row_of_squeue("RUNNING"))
+    journal([waiting("finetune")], *submitted("7"), is_cluster=True, age=999)
+    journal([waiting("extract")], name="2")
+    assert "Its jobs on the cluster go on" in printed(capsys)
+    journal([waiting("finetune")], *submitted("7"), name="2", is_cluster=True)
+    assert "killed" not in printed(capsys)
 
 
 @pytest.mark.parametrize(
