@@ -47,6 +47,11 @@ class Run:
         slurm = [profile, str(self.repository / "profiles" / "slurm"), *QUICK]
         return self._start(sys.executable, *slurm, *arguments)
 
+    def start_with(self, profile: str, *arguments: str) -> subprocess.Popen[str]:
+        """A run by another of the shipped profiles."""
+        folder = self.repository / "profiles" / profile
+        return self._start(sys.executable, "--workflow-profile", str(folder), *arguments)
+
     def start_here(self, *arguments: str) -> subprocess.Popen[str]:
         """A run on this machine."""
         return self._start(str(warm.folder() / "python"), "--cores", "2", *arguments)

@@ -106,7 +106,7 @@ def test_a_job_is_killed_and_recordings_are_added(repository: Path, cluster: Clu
 
     process, slow_job = lab.start_with_a_slow_job()
     before_the_kill = lab.files_with_times()
-    cluster.ask("scancel", "--signal=KILL", "--full", slow_job)
+    cluster.ask("scancel", "--signal=KILL", "--batch", slow_job)  # with --full, it would be cancelled
     output = finish(process)
     assert "200 videos, 4 min 40 s: 3 jobs with 1 thread" in output
     assert len(output.splitlines()) < 50

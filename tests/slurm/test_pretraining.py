@@ -91,7 +91,7 @@ def test_a_job_without_enough_memory_gets_more(blobs) -> None:
     run = blobs("short", batch_size=8, memory_mb=300)
     run.finish(run.start(CURVE, "--allowed-rules", "pretrain_stage1", "--retries", "4"))
     sent = run.sent("pretrain_stage1")
-    assert [job.memory for job in sent] == [f"{300 * (attempt + 1)}M" for attempt in range(len(sent))]
+    assert [job.memory for job in sent] == [f"{300 * 2**attempt}M" for attempt in range(len(sent))]
     assert len(sent) > 1
     assert sent[-1].state == "COMPLETED"
     assert {job.state for job in sent[:-1]} <= {"OUT_OF_MEMORY", "FAILED", "CANCELLED"}

@@ -65,7 +65,7 @@ def wait_for_training(run: Run) -> set[Path]:
     return checkpoints(run)
 
 
-def test_pre_emption_and_scancel_are_resumed_and_ctrl_c_empties_the_queue(
+def test_pre_emption_and_scancel_lose_nothing_and_ctrl_c_empties_the_queue(
     run: Run, cluster: Cluster, sbatch
 ) -> None:
     process = run.start(ENCODER)
@@ -73,6 +73,8 @@ def test_pre_emption_and_scancel_are_resumed_and_ctrl_c_empties_the_queue(
     sbatch("true", "--partition=urgent", f"--nodes={NODES}", f"--cpus-per-task={CPUS}")
     after_pre_emption = wait_for_training(run)
     cluster.ask("scancel", *cluster.jobs(state=IN_QUEUE))
+    assert process.wait(300) == 1
+    process = run.start(ENCODER)
     after_scancel = wait_for_training(run)
     os.killpg(process.pid, signal.SIGINT)
     assert process.wait(120) == 1

@@ -59,7 +59,9 @@ def story(new_run, cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -
     process = run.start("eval_demo")
     wait_until(lambda: run.sent("pretrain_stage2", "RUNNING"), "stage 2", 900)
     cluster.ask("scancel", *(job.number for job in run.sent("pretrain_stage2")))
-    run.finish(process)
+    assert process.wait(900) == 1
+    seen["after scancel"] = run.sent("pretrain_stage2")
+    run.finish(run.start("eval_demo"))
     return seen
 
 
@@ -68,18 +70,19 @@ def test_the_table_is_that_of_one_machine(story, here) -> None:
     assert rows(story["run"].folder) == rows(here.folder)
 
 
-def test_after_a_kill_finished_shards_are_kept_and_orphans_end(story) -> None:
+def test_after_a_kill_finished_shards_are_kept_and_orphans_are_awaited(story) -> None:
     assert story["left"], "SLURM's jobs outlive the Snakemake that sent them"
     assert story["shards"]
     assert all(path.stat().st_mtime_ns == written for path, written in story["shards"].items())
     now = {job.number: job.state for job in story["run"].sent("extract")}
-    assert {now[job.number] for job in story["left"]} <= {"CANCELLED", "COMPLETED"}
-    assert len(now) <= len(story["sent"]) + 4 - len(story["shards"])
+    assert {now[job.number] for job in story["left"]} == {"COMPLETED"}
+    assert list(now.values()).count("COMPLETED") == 4
 
 
-def test_a_cancelled_job_is_sent_again_with_more_memory(story) -> None:
+def test_a_cancelled_job_stays_cancelled_until_the_next_run(story) -> None:
+    assert len(story["after scancel"]) == 1
     sent = [(job.state, job.memory) for job in story["run"].sent("pretrain_stage2")]
-    assert sent == [("CANCELLED", "2000M"), ("COMPLETED", "4000M")]
+    assert sent == [("CANCELLED", "2000M"), ("COMPLETED", "2000M")]
 
 
 def test_small_rules_share_a_job_and_logs_are_found(story) -> None:
