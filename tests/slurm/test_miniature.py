@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.slurm, pytest.mark.timeout(3600)]
 
 #: Three ensembles share a job, and would ask for more than a node of this cluster has.
 COMMAND = ("eval_hmdb51", "--set-resources", "ensemble:mem_mb=1000")
-EPOCHS = 60
+EPOCHS = 100
 PATIENCE = 900
 IN_QUEUE = "pending,running,completing"
 #: Stage 2 rests after each epoch while the file `slow` exists, so that it lasts without taking a core.
@@ -126,7 +126,9 @@ def test_the_miniature_outlives_a_requeue_a_timeout_a_scancel_and_a_kill(
 
     assert training(2) == first
     cluster.ask("scontrol", "update", "PartitionName=cpu", "State=DOWN")
-    cluster.ask("scontrol", "update", f"JobId={first}", "EndTime=now+2")
+    # A limit that is still ahead would only send the signal.
+    wait_until(lambda: not cluster.ask("squeue", "-hj", first, "-o%M").startswith("0:"), "a minute", PATIENCE)
+    cluster.ask("scontrol", "update", f"JobId={first}", "TimeLimit=1")
     wait_until(lambda: len(run.sent("pretrain_stage2")) == 2, "the job after the timeout", PATIENCE)
     timed_out = queued()["attempts"][0]["state"]
     assert timed_out["name"] == "TIMEOUT"
