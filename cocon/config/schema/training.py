@@ -41,6 +41,10 @@ class Running(Section):
     cache_megabytes: int = Field(
         1000, ge=0, description="memory for decoded frames, MB, of all workers together; 0: decode every time"
     )
+    copy_shards_to: str = Field(
+        "",
+        description="a folder of the node, such as $TMPDIR, to copy the shards to if they fit; empty: none",
+    )
     loggers: tuple[Literal["wandb", "mlflow"], ...] = Field(
         (), description="where the curves go in addition to log.jsonl and tensorboard/"
     )
