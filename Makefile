@@ -42,11 +42,14 @@ unexport PYTHONDONTWRITEBYTECODE
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo model_demo
 	@echo
-	@$(BIN)/cocon render --recording wave walk squat box jumping_jack --root $(RECORDING)
-	$(BIN)/cocon predict $(RECORDING)/recording.mp4 --model results/demo/model --timeline \
+	@echo "The model knows only rendered persons. Here it labels five new actions of 5 s:"
+	@$(BIN)/cocon render --quiet --recording wave walk squat box jumping_jack --root $(RECORDING) > /dev/null
+	@$(BIN)/cocon predict $(RECORDING)/recording.mp4 --model results/demo/model --timeline --threshold 0 --quiet \
 		--output results/demo/timeline.html --output results/demo/timeline.csv > /dev/null
-	@echo
 	@awk -F, '{ printf "%7s %7s  %-19s %s\n", $$2, $$3, $$4, $$5 }' results/demo/timeline.csv
+	@echo "results/demo/timeline.html plays that video. To try the model yourself, type:"
+	@echo "  . .venv/bin/activate"
+	@echo "  cocon predict data/demo/videos/wave --model results/demo/model"
 
 help:
 	@awk -F ': ' '/^## / { printf "make %-13s %s\n", substr($$1, 4), $$2 }' Makefile

@@ -206,7 +206,8 @@ def test_a_terminal_says_what_the_summary_is(
     write_video(Path("match.mp4"), [2] * 30 + [1] * 30)
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
     assert cocon("predict", "match.mp4", "--model", "model", "--timeline", "--output", "x.csv") == 0
-    heading, columns, *_ = capsys.readouterr().out.strip().splitlines()
+    heading, columns, *rows = capsys.readouterr().out.strip().splitlines()
+    assert len(rows) == len({row["label"] for row in read_csv(Path("x.csv"))} & {*CLASSES}) < len(CLASSES)
     assert heading.startswith("Summary of each class, in seconds; the latency is ")
     assert "latency" in columns.split()
 

@@ -158,8 +158,10 @@ class Delivery:
         if self._shows_totals or (self._args.output and not self._args.timeline):
             self._show_totals()
         elif self._shown_summary_rows:
-            columns = self._shown_summary.fixed_columns
-            rows = [{column: row[column] for column in columns} for row in self._shown_summary_rows]
+            rows = self._shown_summary_rows
+            if sys.stdout.isatty():  # the classes that do not occur would bury the others
+                rows = [row for row in rows if row["count"] or row["total_duration"]] or rows
+            rows = [{column: row[column] for column in self._shown_summary.fixed_columns} for row in rows]
             heading = "Summary of each class, in seconds; the latency is when it first begins:"
             self._show_table(heading, as_text(rows))
 
