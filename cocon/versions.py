@@ -26,6 +26,7 @@ STAGES: dict[str, int] = {
     "motifs": 3,
     "segmentation": 8,
     "linear": 5,
+    "linear_last": 1,
     "retrieval": 2,
     "finetune": 1,
     "evaluate_finetuned": 2,

@@ -78,6 +78,11 @@ def mirror_settings(recipe: Recipe, views: Collection[str]) -> Document:
     return {}
 
 
+def probe_settings(clip: Clip) -> Document:
+    """Return the pooling as the head "probe" reads it, which takes ``plain`` and ``temporal`` alike."""
+    return {"clip": {"pooling": "inner" if clip.pooling == "inner" else "plain"}}
+
+
 def network_settings(network: Network, views: Sequence[str]) -> Document:
     """Return the part of the section ``network`` that applies to these views."""
     if len(views) == 1:

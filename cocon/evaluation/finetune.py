@@ -16,8 +16,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from cocon.config import flat
-from cocon.config.keys_read import clip_settings, defaults_of, training_settings
+from cocon.config import flat, merged
+from cocon.config.keys_read import clip_settings, defaults_of, probe_settings, training_settings
 from cocon.config.schema import Clip, Finetune
 from cocon.data.cropping import check_crop, crop_size
 from cocon.data.framing import shards_of_box
@@ -398,6 +398,7 @@ def _description(
 ) -> dict[str, Any]:
     """Return everything that the trained classifier depends on. The entry ``run`` names its purpose."""
     infos = shards.videos
+    pooling = probe_settings(clip) if job.section.head == "probe" else {}
     return {
         "run": {
             "protocol": job.row,
@@ -407,7 +408,7 @@ def _description(
         },
         "version": STAGES["finetune"],
         "finetune": {"like": job.protocol, **training_settings(job.section)},
-        **clip_settings(clip, [job.view], without={"predicted_blocks"}),
+        **merged(clip_settings(clip, [job.view], without={"predicted_blocks"}), pooling),
         **normalisations([job.view]),
         **read_with({job.view: shards.shards}),
         **({} if job.settings.mirror else {"mirror": False}),  # a stored description leaves the default out

@@ -50,6 +50,8 @@ def _copy(shards: Path, views: Iterable[str], folder: Path) -> Path:
             for file in files:
                 (partial / file.parent.name).mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(file, partial / file.parent.name / file.name)
+            for other in (path for path in shards.iterdir() if not (partial / path.name).exists()):
+                (partial / other.name).symlink_to(other.absolute())  # the crops may follow the poses
             partial.rename(whole)
     except OSError as error:
         shutil.rmtree(partial, ignore_errors=True)

@@ -88,7 +88,10 @@ def test_what_has_no_meaning_or_two_is_an_error(typed: str, expected: str) -> No
         ("evaluation: {finetune: {epochs: 3, steps: 40}}", "finetune': epochs and steps exclude each other"),
         ("evaluation: {ensemble: {rgb: 0}}", "evaluation.ensemble.rgb' must be more than 0"),
         ("evaluation: {ensemble: {rgb: .nan}}", "evaluation.ensemble.rgb' must be a finite number"),
-        ("evaluation: {protocols: [finetun]}", "there is no 'finetun' (there are: linear, linear_sgd"),
+        (
+            "evaluation: {protocols: [finetun]}",
+            "there is no 'finetun' (there are: linear, linear_last, linear_sgd",
+        ),
         ("evaluation: {own: {finetune: {like: linear}}}", "'finetune' is a protocol already"),
         ("evaluation: {own: {mine: {like: finetune_dpc, epoch: 3}}}", "did you mean 'epochs'"),
         ("evaluation: {own: {mine: {epochs: 3}}}", "own.mine.like' is missing; it can be: linear, "),

@@ -9,7 +9,9 @@ import pytest
 from safetensors.numpy import load_file
 
 from cocon.cli import main
+from cocon.data.framing import shards_of_box
 from cocon.files.leftovers import scratch_prefix
+from cocon.shards import ShardSet
 from cocon.shards.staging import staged
 from tests.training.conftest import dataset
 from tests.training.small import CLIP, NETWORK
@@ -32,6 +34,14 @@ def test_the_processes_of_a_node_share_a_copy_of_their_views(
     with pytest.raises(KeyboardInterrupt), staged(shards, ["rgb"], "$NODE_DISK"):
         raise KeyboardInterrupt
     assert not list(tmp_path.iterdir())
+
+
+def test_the_view_that_places_the_crops_lies_beside_the_copy(dataset: Path, tmp_path: Path) -> None:
+    shards = dataset / "shards"
+    with staged(shards, ["rgb"], str(tmp_path)) as copy:
+        followed = shards_of_box(ShardSet.of_folder(copy / "rgb"), "mask")
+        assert followed.shards[0].path.samefile(shards / "mask/00000.h5")
+    assert (shards / "mask/00000.h5").exists()
 
 
 @pytest.mark.parametrize(("folder", "reason"), [("", "they do not fit"), ("$UNSET", "No such file")])

@@ -267,6 +267,8 @@ def another_value(path: str, annotation: Any, default: Any) -> Any:
         return VALUES[path]
     if path.endswith(("milestones", "loggers")):
         return VALUES[f"pretraining.{path.rpartition('.')[2]}"]
+    if path.endswith("copy_shards_to"):
+        return "$TMPDIR"
     if path.endswith("probe_videos"):
         return 50
     if path.endswith("channels_last_3d"):
@@ -332,6 +334,16 @@ def test_keys_without_effect_plan_nothing(project: Finished, other: str) -> None
     assert set(RUNNING) <= {path.rpartition(".")[2] for path in IDLE}
     keys = {path: KEYS[path] for path in IDLE if path.rpartition(".")[2] not in UNITS[other]}
     assert project.after(keys) == NOTHING
+
+
+@pytest.mark.thorough
+def test_inner_stages_change_what_a_fine_tuned_probe_reads(copied: Finished) -> None:
+    probing = {"recipes.r.evaluation.finetune.head": "probe", "recipes.r.clip.pooling": "temporal"}
+    copied.configure(with_keys(DOCUMENT, probing))
+    copied.finish(TARGET)
+    assert copied.after(probing | {"recipes.r.clip.pooling": "inner"})["finetune"] == len(FINETUNED) * len(
+        VIEWS
+    )
 
 
 def keys_by_plan() -> list[dict[str, Any]]:

@@ -13,6 +13,7 @@ from cocon.config.keys_read import (
     Document,
     clip_settings,
     mirror_settings,
+    probe_settings,
     protocol_settings,
     running_settings,
     training_settings,
@@ -279,6 +280,7 @@ def _finetuning_depends(config: Config, dataset: str, view: str, section: Finetu
     depends = _clips(config, dataset, view)
     if section.head == "probe":
         depends |= mirror_settings(recipe, [view])
+        depends = merged(depends, probe_settings(recipe.clip))
     return depends
 
 
