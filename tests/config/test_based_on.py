@@ -36,8 +36,12 @@ def test_our_recipe_has_the_papers_frames_timing_networks_and_epochs(files: tupl
     config = settings(*files)
     paper = config.recipe_of(name)
     ours = config.recipe_of(f"{name}_improved")
-    assert (ours.extraction, ours.network) == (paper.extraction, paper.network)
-    assert ours.clip == paper.clip.model_copy(update={"framing": "persons", "pooling": "temporal"})
+    assert ours.extraction == paper.extraction
+    for view in ("rgb", "flow", "mask", "pose"):
+        assert ours.network.of(view) == paper.network.of(view).model_copy(
+            update={"differences": view == "rgb"}
+        )
+    assert ours.clip == paper.clip.model_copy(update={"blocks": 4, "framing": "persons", "pooling": "inner"})
     assert ours.pretraining.whole_epochs("stage2", "cmc_sync", steps=10) == (
         paper.pretraining.stage1.epochs + paper.pretraining.stage2.epochs
     )

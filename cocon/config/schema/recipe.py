@@ -42,4 +42,6 @@ def with_changes(recipe: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[
         if name in ("epochs", "steps"):  # either replaces the other
             document = merged(document, nested({f"{section}.epochs": None, f"{section}.steps": None}))
         document = merged(document, nested({key: value}))
-    return dict(without_unread_shape(document, changes))
+    # The recipe `improved` asks for differences, but must lie on a base with any encoder.
+    given = [key for key in changes if not key.endswith(".differences")]
+    return dict(without_unread_shape(document, given))

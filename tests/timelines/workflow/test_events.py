@@ -143,7 +143,10 @@ def test_recordings_get_one_learner_and_no_pretrained_model(project: tuple[Path,
 def test_a_wall_is_background_and_gets_a_warning(
     project: tuple[Path, str], caplog: pytest.LogCaptureFixture
 ) -> None:
-    frames = np.random.default_rng(0).normal(60, 1, (80, 32, 32, 1)).repeat(3, axis=3).astype(np.uint8)
+    shading_W1 = np.linspace(50, 70, 32)[:, None]  # without it, the picture would be blank
+    frames = (
+        np.random.default_rng(0).normal(shading_W1, 1, (80, 32, 32, 1)).repeat(3, axis=3).astype(np.uint8)
+    )
     write(Path("wall.mp4"), list(frames), times=range(0, 8000, 100))
     with cocon.load("results/rec/model") as model:
         model.timeline("rec/day3.mp4")
