@@ -154,7 +154,6 @@ class Notice:
             return None
         return total_hours(self._stages, self.cores, self.gpus)
 
-    @cached_property
     def _weights(self) -> dict[Path, int]:
         return missing_weights(self.config, self._new_datasets)
 
@@ -186,7 +185,7 @@ class Notice:
             self._title(name): size for name, size in self._archives.items() if name not in local_archives
         }
         sizes |= missing_models(self.config, [self.dataset])
-        sizes |= {"weights": sum(self._weights.values()), "conda environments": self._environments() // 2}
+        sizes |= {"weights": sum(self._weights().values()), "conda environments": self._environments() // 2}
         return itemised(sizes)
 
     def _bytes_by_disk(self, share: float) -> Counter[Path]:
@@ -195,7 +194,7 @@ class Notice:
         elsewhere = PARTIAL_TARGETS["extract"] if self.config.shard_storage else ()
         needs = [(self.config.results, share * sum(j.bytes for j in jobs if not j.row.startswith(elsewhere)))]
         needs += self._unpacked.items()
-        needs += self._weights.items()
+        needs += self._weights().items()
         if self.conda and (size := self._environments()):
             needs.append((self.conda, share * size))
         disks: dict[int, Path] = {}

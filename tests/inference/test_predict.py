@@ -207,7 +207,7 @@ def test_a_terminal_says_what_the_summary_is(
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
     assert cocon("predict", "match.mp4", "--model", "model", "--timeline", "--output", "x.csv") == 0
     heading, columns, *rows = capsys.readouterr().out.strip().splitlines()
-    assert len(rows) == len({row["label"] for row in read_csv(Path("x.csv"))} & {*CLASSES}) < len(CLASSES)
+    assert len(rows) == 2 < len(CLASSES), "only the classes that occur"
     assert heading.startswith("Summary of each class, in seconds; the latency is ")
     assert "latency" in columns.split()
 

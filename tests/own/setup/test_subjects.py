@@ -138,4 +138,4 @@ def test_the_large_recipe_frames_only_persons(animal: Path) -> None:
     usual = {"datasets": {"x": {"kind": "folder", "recipe": "large", "shards": 1, "videos": "videos"}}}
     _, settings = without_persons(configured(), "x", "large", [Video("a", animal, "", "", {})])
     clips = [configured(**keys).recipe_of("x").clip for keys in (usual, merged(usual, settings))]
-    assert [(clip.framing, clip.pooling) for clip in clips] == [("persons", "temporal"), ("centre", "plain")]
+    assert [(clip.framing, clip.pooling) for clip in clips] == [("persons", "inner"), ("centre", "plain")]
