@@ -161,6 +161,7 @@ def let_meta_pass_for_a_gpu(patch: pytest.MonkeyPatch) -> None:
         return contextlib.nullcontext() if device == "meta" else real(device, *args, **kwargs)
 
     patch.setattr(torch, "autocast", autocast)
+    patch.setattr("cocon.training.switches._has_bf16", lambda device: True)  # whatever this processor has
     optimiser, clipping = sys.modules["torch.optim.optimizer"], sys.modules["torch.nn.utils.clip_grad"]
     patch.setattr(optimiser, "_get_fused_kernels_supported_devices", lambda: ["cuda", "meta"])
     patch.setattr(clipping, "_has_foreach_support", lambda *_: True)

@@ -84,6 +84,8 @@ def _paragraphs(status: Document) -> Iterator[str]:
 
 def _headline(status: Document) -> str:
     took = duration(status["seconds"])
+    if status["state"] == State.KILLED and {stage["state"] for stage in status["stages"]} == {State.DONE}:
+        return "It was killed, or its machine went down, but its jobs have finished."
     if status["state"] != State.RUNNING:
         ending = _ENDINGS[status["state"]].format(took)
         has_orphans = status["running"] or status["queued"]
@@ -116,7 +118,7 @@ def _attempt(job: Document) -> Iterator[str]:
     for attempt in job["attempts"][-1:]:
         state = attempt["state"]
         node = f" on {state['node']}" if state["node"] else ""
-        reason = f" ({state['reason']})" if state["reason"] else ""
+        reason = f" ({state['reason']})" if state["reason"] and state["name"] != CANCELLED else ""
         yield f"    job {attempt['number']}, attempt {len(job['attempts'])}: {state['name']}{node}{reason}"
 
 

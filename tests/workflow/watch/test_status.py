@@ -132,6 +132,7 @@ def row_of_squeue(state: str, reason: str = "None", node: str = "gpu3") -> str:
         (("RUNNING",), "1 running", "job 7, attempt 1: RUNNING on gpu3 for 1 min 12 s, epoch 10/100"),
         (("TIMEOUT",), "1 failed", "It has reached its time limit"),
         (("CANCELLED",), "1 failed", "It was cancelled"),
+        (("CANCELLED", "PartitionDown", ""), "1 failed", "CANCELLED (It was cancelled"),
         (("COMPLETED",), "done", "1/1"),
     ],
 )
@@ -204,6 +205,14 @@ def test_a_killed_run_is_shown_until_another_has_taken_over_its_jobs(
     assert "Its jobs on the cluster go on" in printed(capsys)
     journal([waiting("finetune")], *submitted("7"), name="2", is_cluster=True)
     assert "killed" not in printed(capsys)
+
+
+def test_a_killed_run_whose_jobs_have_finished_has_nothing_to_continue(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pretend(Path.cwd(), monkeypatch, squeue=row_of_squeue("COMPLETED"))
+    journal([waiting("finetune")], *submitted("7"), is_cluster=True, age=999)
+    assert "but its jobs have finished" in printed(capsys)
 
 
 @pytest.mark.parametrize(
