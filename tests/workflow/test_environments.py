@@ -66,7 +66,7 @@ def conda(tmp_path: Path, monkeypatch) -> None:
 
 def pythons(output: str) -> dict[str, str]:
     """The Python that extracts each view, from the commands of a dry run."""
-    found = re.findall(r"PYTHONPATH=\S+ (?:cocon lease .*? -- )?(.+) -m view_extractors (\w+)", output)
+    found = re.findall(r"PYTHONPATH=\S+ (?:\S+ cocon lease .*? -- )?(.+) -m view_extractors (\w+)", output)
     return {view: python for python, view in found}
 
 

@@ -457,5 +457,5 @@ def test_gpus_of_the_machine_or_of_a_cluster(
     workflow.configure(config | {"views": ["rgb"], "jobs": {"pretrain_stage2": {"gpus": 2}}})
     options = [str(repository / option) if "/" in option else option for option in options]
     output = workflow.shown(*options, "--", "pretrain_demo")
-    found = re.findall(r"\(stage (\d)\).*?cocon launch .*? --gpus (\d+) ", output, re.S)
-    assert {stage: int(gpus) for stage, gpus in found} == dict(zip("12", expected, strict=True))
+    found = re.findall(r"cocon launch .*? --gpus (\d+) .*? --stage stage(\d) ", output)
+    assert {stage: int(gpus) for gpus, stage in found} == dict(zip("12", expected, strict=True))
