@@ -90,8 +90,8 @@ def _of_one_label(summary: Summary) -> list[str]:
     sentences += [summary.gain_of(headline, brief=True), headline.beside_all_views]
     classes = summary.by_class.classes if summary.by_class else []
     if worst := next((counts for counts in classes if counts.found < counts.clips), None):
-        found = f"found in {worst.found:,} of its {counted(worst.clips, 'clip')}"
-        sentences.append(f"The weakest of the {len(classes):,} classes is '{worst.name}', {found}.")
+        recall = f"found in {worst.found:,} of its {counted(worst.clips, 'clip')}"
+        sentences.append(f"The weakest of the {len(classes):,} classes is '{worst.name}', {recall}.")
     return sentences
 
 

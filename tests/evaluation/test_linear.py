@@ -1,3 +1,4 @@
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -107,3 +108,18 @@ def test_videos_without_frames_are_left_out(striped: Path, capsys: pytest.Captur
     assert (
         capsys.readouterr().out == "1 sizes; 40.0 % of 5 test videos are classified correctly by size alone\n"
     )
+
+
+def test_the_probe_of_the_last_stage_does_not_read_inner_stages() -> None:
+    videos = make_videos(6, 4)
+    split = labelled_split(videos, "1")
+    noise = make_features(videos, np.zeros((3, 8)), 1.0)
+    telling = make_features(videos, 5 * np.eye(3), 0.1).encoder
+    last = replace(noise, temporal=np.hstack([noise.encoder, noise.context]))
+    whole = replace(last, temporal=np.hstack([last.temporal, *[telling] * 20]))
+    assert linear.evaluate(TASK, split, whole, Linear()).hits().all()
+    scores = linear.evaluate_last_stage(TASK, split, whole, Linear())
+    np.testing.assert_allclose(
+        scores.probabilities, linear.evaluate(TASK, split, last, Linear()).probabilities
+    )
+    assert not scores.hits().all()

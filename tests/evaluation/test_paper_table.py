@@ -167,6 +167,8 @@ def test_readme_has_the_table_of_our_runs(repository: Path) -> None:
     files = sorted(repository.glob("benchmarks/miniature/ablation_hmdb51*.json"))
     assert run("table", *map(str, files), "--columns", *columns, "--output", "t.md") == 0
     assert Path("t.md").read_text(encoding="utf-8").split("\n\n")[1] in readme
+    caption = Path("t.md").read_text(encoding="utf-8").split("\n\n")[0]
+    assert "With the recipe improved, the features include the encoders' inner stages" in caption
 
 
 def test_the_stored_hits_give_the_stored_means(repository: Path) -> None:
