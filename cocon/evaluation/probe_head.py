@@ -81,8 +81,9 @@ def refit_head(
     arguments and the errors are those of :func:`start_from_probe`.
     """
     x_ND = _training_features(classifier, clips, shards, settings, device)
-    inner = x_ND.shape[1] - 5 * classifier.encoder.features
-    features = Features.of_vectors(clips.video_ids, x_ND, clips.view, "fine-tuned", "temporal", inner)
+    features = Features.of_vectors(
+        clips.video_ids, x_ND, clips.view, "fine-tuned", classifier.pooling, classifier.inner_features
+    )
     training = TrainingSet({clips.view: features}, clips.labels, groups)
     _, scaler, weight_DC, bias_C, _ = training.classifier(classifier.linear.out_features).probes[clips.view]
     # The regression reads rows of length 1. A linear layer can only divide all by their mean length.

@@ -55,6 +55,7 @@ class Classifier(nn.Module):
         self.encoder = network.encoder
         self.aggregator = network.aggregator
         self.pooling: Pooling = "inner" if inner_stages else "temporal"
+        self.inner_features = network.settings.inner_features(self.pooling)
         inputs = (
             network.settings.pooled_features(self.pooling) if head == "probe" else network.settings.features
         )
