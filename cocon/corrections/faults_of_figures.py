@@ -1,4 +1,4 @@
-"""The corrections of figures that have counted test videos which the training had seen.
+"""The corrections of audits, and of figures that have counted test videos which the training had seen.
 
 Encoders that have seen test clips, and classifiers that have learned uncorrected predictions, need none.
 Their lists of videos and events are other ones today, which their records show.
@@ -82,6 +82,14 @@ def _skipped_unlabelled_clips(result: StoredResult) -> bool:
     return False
 
 
+def _doubts_labels(result: StoredResult) -> bool:
+    """Return whether an audit doubts any label. Up to 0.21.0, one did so for a classifier's own mistakes."""
+    if result.name == "audit.json":
+        with suppress(CoConError):
+            return bool(read_audit(result.path).label_issues)
+    return False
+
+
 def _counts_what_was_seen(result: StoredResult) -> bool:
     return _has_seen_splits(result) or _counts_copies(result) or _counts_seen_clips(result)
 
@@ -102,5 +110,8 @@ CORRECTIONS = (
         "skipped_unlabelled_clips",
         "it looked for no copies among the unlabelled clips",
         _skipped_unlabelled_clips,
+    ),
+    Correction(
+        "doubted_right_labels", "an earlier release also doubted labels that are right", _doubts_labels
     ),
 )

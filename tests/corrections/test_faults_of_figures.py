@@ -9,6 +9,7 @@ import pytest
 from cocon.corrections.correction import StoredResult
 from cocon.corrections.faults_of_figures import CORRECTIONS
 from cocon.datasets.manifest import Video, write_manifest
+from cocon.evaluation.audit import Audit, LabelIssue, write_audit
 from tests.datasets.cases import film
 from tests.workflow.conftest import config_with, write_table
 
@@ -68,6 +69,11 @@ def test_an_audit_has_not_compared_unlabelled_clips(label: str) -> None:
     videos = [Video("a", "a.mp4", label, "", {"1": "train"}), Video("b", "b.mp4", "x", "", {"1": "test"})]
     write_manifest(RESULTS / "manifest.csv", videos)
     assert touched() == ([] if label else ["audit.json"])
+
+
+def test_an_audit_that_doubts_a_label() -> None:
+    write_audit(Audit({}, [LabelIssue("a", "x", 0.2, "y", 0.8)]), RESULTS / "audit.json")
+    assert touched() == ["audit.json"]
 
 
 @pytest.mark.parametrize("is_starred", [False, True])

@@ -168,7 +168,7 @@ PROJECTS = [
     ("0.17.0", PATTERNS, BY_CLASS),
     ("0.18.0", PATTERNS, BY_CLASS),
     ("0.18.0", "several/ --table several_labels.csv --configfile several_short.yaml", ""),
-    ("0.19.0", CLIPS, BY_CLASS),
+    ("0.19.0", CLIPS, f"audit {BY_CLASS}"),  # it doubted a right label
     ("0.19.0", RECORDINGS, f"{HELD_OUT} segmentation"),
     ("0.19.0", TRACKS, f"extract_signals {HELD_OUT} segmentation"),
     ("0.19.0", MOTIFS, ""),
