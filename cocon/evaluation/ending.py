@@ -29,7 +29,7 @@ class Ending:
         tables: all results. They are shown with ``-v``, or if there are no ``figures``.
         figures: sentences on the result.
         remarks: sentences on what to look at, the most important first.
-        steps: lines with the paths of the results and with the next commands, which are not wrapped.
+        steps: lines with the paths of the results and with the next commands, which stay in one piece.
         headline: the main figure in a phrase for the next run, unless that can compare single clips.
     """
 
@@ -52,7 +52,11 @@ class Ending:
     def _with(self, remarks: list[str], count: int) -> str:
         others = f" (`cocon run` with -v shows {len(remarks) - count} more)" if count < len(remarks) else ""
         items = [f"To look at{others}:", *(f"- {remark}" for remark in remarks[:count])] if remarks else []
-        return "\n".join([wrapped([*self.figures, *items], terminal_width()), *self.steps]).strip()
+        width = terminal_width()
+        steps = [
+            step.replace(": cocon ", ":\n  cocon ") if len(step) > width else step for step in self.steps
+        ]
+        return "\n".join([wrapped([*self.figures, *items], width), *steps]).strip()
 
 
 def read_ending(results: Path) -> Ending:
@@ -105,9 +109,11 @@ def _of_several_labels(result: MultiLabelResult) -> list[str]:
     sentences = [figure_in_words("Mean average precision (mAP)", metrics.map.value, tested, ends, guess)]
     if result.untrained_map:
         sentences.append(f"Without the pretraining, it is {100 * result.untrained_map.value:.1f} %.")
-    _, (name, *_, f1), *others = metrics.table()
-    weakest = f"The weakest of the {len(others) + 1:,} labels is '{name}', with an F1 of {f1} %"
-    return [*sentences, f"{weakest}; their mean is {100 * metrics.macro_f1.value:.1f} %."]
+    if metrics.macro_f1.value < 1:
+        _, (name, *_, f1), *_ = metrics.table()
+        mean = f"the mean of the labels is {100 * metrics.macro_f1.value:.1f} %"
+        sentences.append(f"The weakest label is '{name}', with an F1 of {f1} %; {mean}.")
+    return sentences
 
 
 def figure_in_words(title: str, value: float, tested: str, ends: Sequence[float], guess: str) -> str:
@@ -119,13 +125,16 @@ def figure_in_words(title: str, value: float, tested: str, ends: Sequence[float]
 def first_remarks(summary: Summary) -> list[str]:
     """Return why the figures may be too high, and then the findings on each pretraining as one remark."""
     remarks = [summary.seen_note]
-    findings = defaultdict(list)
+    findings: dict[str, dict[str, str]] = defaultdict(dict)
     for note in summary.notes:
         if finding := re.fullmatch(r"(\S+): (.*)", note):
-            findings[finding[1]].append(finding[2])
+            name, text = finding.groups()
+            findings[name].setdefault(re.sub(r"\d", "", text), text)  # folds differ only in their figures
         else:
             remarks.append(note)
-    return remarks + [f"The pretraining {name} went badly: {'; '.join(findings[name])}." for name in findings]
+    for name, texts in findings.items():
+        remarks.append(f"The pretraining {name} went badly: {'; '.join(texts.values())}.")
+    return remarks
 
 
 def _remarks(summary: Summary, audit: Audit) -> list[str]:

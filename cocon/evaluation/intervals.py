@@ -243,11 +243,11 @@ def wilson_interval(hits: float, n: float) -> tuple[float, float]:
 
 
 def too_few_groups(groups: int | None, tested: str) -> str:
-    """Return a warning if an interval rests on one or two groups, and otherwise ""."""
+    """Return a warning if a result rests on one or two groups, and otherwise ""."""
     if groups not in (1, 2):
         return ""
     count = "one group" if groups == 1 else "two groups"
     return (
-        f"The {tested} are of only {count}, so the intervals tell nothing about new groups, such as other "
+        f"The {tested} are of only {count}, so the result says little about new groups, such as other "
         "persons or places. That takes three test groups or more."
     )

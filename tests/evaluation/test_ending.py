@@ -10,8 +10,11 @@ from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.audit import Audit, Duplicates, LabelIssue, write_audit
 from cocon.evaluation.ending import Ending, first_remarks, read_ending
 from cocon.evaluation.metrics import Task
+from cocon.evaluation.multi_label import MultiLabelResult
+from cocon.evaluation.multi_label_metrics import MultiLabelMetrics
+from cocon.evaluation.paper import Setting
 from cocon.evaluation.scores import ClassScores, write_result
-from cocon.evaluation.summary import Summary
+from cocon.evaluation.summary import Summary, write_summary
 from tests.evaluation.conftest import run
 
 CLASSES = ("bow", "run")
@@ -62,10 +65,11 @@ def test_remarks_name_their_videos(tmp_path: Path) -> None:
 
 
 def test_the_findings_on_a_pretraining_are_one_remark_after_the_leaks() -> None:
-    notes = ["cmc: L_cmc ends at chance", "cmc: try more steps", "The files have a shortcut: their length."]
+    notes = ["cmc: L_cmc ends at 6.97", "cmc: try more steps", "The files have a shortcut: their length."]
+    notes.append("cmc: L_cmc ends at 17.38")  # in another fold
     assert list(filter(None, first_remarks(Summary([], notes=notes)))) == [
         "The files have a shortcut: their length.",
-        "The pretraining cmc went badly: L_cmc ends at chance; try more steps.",
+        "The pretraining cmc went badly: L_cmc ends at 6.97; try more steps.",
     ]
 
 
@@ -78,6 +82,28 @@ def test_remarks_give_way_to_15_lines(words: int, shown: int, monkeypatch: pytes
     assert [line[2] for line in lines if line.startswith("- ")] == list("012"[:shown])
     assert f"To look at (`cocon run` with -v shows {5 - shown} more):" in lines
     assert "tables" not in lines
+
+
+def test_a_command_that_does_not_fit_gets_a_line_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    command = "cocon predict NEW_FOLDER --timeline --model results/rec/model"
+    ending = Ending(figures=["a figure"], steps=[f"Next, draw new timelines: {command}", "Or: cocon suggest"])
+    assert ending.format() == f"a figure\nNext, draw new timelines:\n  {command}\nOr: cocon suggest"
+
+
+@pytest.mark.parametrize("missed", [0, 1])
+def test_of_several_labels_it_names_one_only_if_it_has_mistakes(missed: int, tmp_path: Path) -> None:
+    true_NC = np.array([[True, False], [False, True], [True, True], [False, True]])
+    given_NC = true_NC.copy()
+    given_NC[:missed] = False
+    metrics = MultiLabelMetrics.of(CLASSES, true_NC, 1.0 * true_NC, given_NC, list("abcd"))
+    setting = Setting(kind="folder", pretrained_on="folder", layers=(1, 1, 1, 1), pixels=44, views=2)
+    summary = Summary([], setting=setting, multi_label=MultiLabelResult(metrics, {}))
+    write_summary(summary, tmp_path / "summary.json", tmp_path / "summary.csv")
+    figure, *weakest = read_ending(tmp_path).figures
+    assert figure.startswith("Mean average precision (mAP): 100.0 % on 4 held-out clips (")
+    sentence = "The weakest label is 'bow', with an F1 of 66.7 %; the mean of the labels is 83.3 %."
+    assert weakest == [sentence] * missed
 
 
 def test_a_verbose_one_has_the_tables_and_all_remarks(caplog: pytest.LogCaptureFixture) -> None:

@@ -132,7 +132,7 @@ def test_one_or_two_groups_tell_nothing(
     groups: int, warning: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     words = " ".join(printed(capsys, results=[replace(RESULTS[0], groups=groups)]).split())
-    assert (f"{warning}, so the intervals tell nothing about new groups" in words) == bool(warning)
+    assert (f"{warning}, so the result says little about new groups" in words) == bool(warning)
 
 
 def test_a_plugins_encoder_need_not_be_loaded_and_may_be_pretrained(

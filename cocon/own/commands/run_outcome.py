@@ -30,7 +30,12 @@ def complete_ending(ending: Ending, config: Config, name: str, targets: Sequence
     if f"eval_{name}" in targets and ending.figures:
         ending.figures.append(compare_accuracy(config, name, ending.headline))
     if f"model_{name}" in targets:
-        ending.steps += _use_of_model(config, name)
+        has_classes = bool(read_json(config.results / name / "model" / "model.json")["classes"])
+        if not (has_classes or ending.figures):
+            ending.figures.append(
+                "The model can search and embed. It has no classes yet, and so no accuracy."
+            )
+        ending.steps += _use_of_model(config, name, has_classes)
 
 
 def _unused_files(config: Config, name: str) -> str:
@@ -40,13 +45,13 @@ def _unused_files(config: Config, name: str) -> str:
         return f"The unused files of {name} cannot be listed: {error}"
 
 
-def _use_of_model(config: Config, name: str) -> Iterator[str]:
+def _use_of_model(config: Config, name: str, has_classes: bool) -> Iterator[str]:
     """Yield the path of the model, and the next commands."""
     folder = config.results / name
     yield f"model: {(folder / 'model').absolute()}"
     views = "".join(f" --view {view}=NEW_{view.upper()}" for view in _views_to_give(config, name))
     model = shlex.join([str(folder / "model"), *plugin_options()])
-    if not read_json(folder / "model" / "model.json")["classes"]:
+    if not has_classes:
         example = "VIDEO" if config.views_of(name).of_video else "FILE"
         project = shlex.join([str(folder), *plugin_options()])
         yield f"Next, find similar moments: cocon search {example} --in {project}"

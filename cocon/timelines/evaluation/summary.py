@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from itertools import starmap
 
-from cocon.evaluation.accuracy_table import COLUMNS, wrapped
+from cocon.evaluation.accuracy_table import in_blocks, terminal_width, wrapped
 from cocon.registry.views import view_named
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted, listed
@@ -119,7 +119,7 @@ def agreement_table(agreement: Agreement, model: Figures | None = None) -> list[
 
 def format_agreement(agreement: Agreement, model: Figures | None = None) -> str:
     """Return the agreement of the observers as text for the terminal."""
-    title = wrapped([agreement_in_words(agreement)], COLUMNS)
+    title = wrapped([agreement_in_words(agreement)], terminal_width())
     return f"{title}\n{aligned(agreement_table(agreement, model))}"
 
 
@@ -248,14 +248,16 @@ def format_evaluation(evaluation: Evaluation | Unmeasured) -> str:
     views = f"Views: {', '.join(evaluation.delivered.views)}"
     if evaluation.fast:
         views += f"; with --fast: {', '.join(evaluation.fast.views)}"
+    width = terminal_width()
     if isinstance(evaluation, Unmeasured):
-        return wrapped([evaluation.no_accuracy, views], COLUMNS)
-    tables = "\n\n".join(map(aligned, [*class_tables(evaluation.delivered.figures), overview(evaluation)]))
-    notes = wrapped([views, *sources_in_words(evaluation), caveat(evaluation)], COLUMNS)
-    text = f"Timelines: {held_out_in_words(evaluation)}\n{tables}\n{notes}"
+        return wrapped([evaluation.no_accuracy, views], width)
+    title = wrapped([f"Timelines: {held_out_in_words(evaluation)}"], width)
+    tables = [*class_tables(evaluation.delivered.figures), overview(evaluation)]
+    notes = wrapped([views, *sources_in_words(evaluation), caveat(evaluation)], width)
+    text = "\n\n".join([title, *(in_blocks(table, width) for table in tables), notes])
     if evaluation.agreement:
         text += f"\n\n{format_agreement(evaluation.agreement, evaluation.delivered.figures)}"
     failures = [printable(f"{failure.label}: {' '.join(failure.causes)}") for failure in evaluation.failures]
     if failures:
-        text += f"\n\nWhy some classes are not found well:\n{wrapped(failures, COLUMNS)}"
+        text += f"\n\nWhy some classes are not found well:\n{wrapped(failures, width)}"
     return text

@@ -33,11 +33,12 @@ def read_ending(results: Path) -> Ending:
     summary = read_summary(results / "summary.json")
     classes = evaluation.delivered.figures.classes
     worst = min(classes, key=lambda row: (not row.events, (row.points or row).f1 or 0))
+    f1 = (worst.points or worst).f1 or 0
+    subject = "weakest class" if len(classes) > 1 else "only class"
     figures = [
         _main_figure(evaluation, groups),
         gain_sentence(summary.headline(), None, brief=True) if summary.results else "",
-        f"The weakest class is '{worst.label}', with an F1 of {(worst.points or worst).f1 or 0:.2f} "
-        f"on its {counted(worst.events, 'event')}.",
+        f"The {subject} is '{worst.label}', with an F1 of {f1:.2f} on its {counted(worst.events, 'event')}.",
     ]
     remarks = [words.caveat(evaluation), *first_remarks(summary)]
     remarks.append(too_few_groups(len(set(groups)), "held-out events"))
@@ -64,7 +65,7 @@ def _main_figure(evaluation: Evaluation, groups: list[str]) -> str:
         interval = jackknife_interval(lambda rows: float(hits_N[rows].mean()), groups_N)
         ends = [interval.low, interval.high]
     name, always = words.baseline(evaluation)
-    guess = f"{counted(len(set(groups)), 'group')}; {name} {100 * always.frame_accuracy:.1f} %"
+    guess = f"{counted(len(set(groups)), 'group')}; saying {name} gives {100 * always.frame_accuracy:.1f} %"
     return figure_in_words("Frame accuracy", figures.frame_accuracy, tested, ends, guess)
 
 

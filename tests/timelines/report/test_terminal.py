@@ -26,13 +26,16 @@ def test_the_interval_rests_on_the_groups(tmp_path: Path, monkeypatch: pytest.Mo
     write_events(tmp_path / "events.csv", rows)
     write_json(tmp_path / "summary.json", {"rows": []})
 
-    accuracy, _, weakest = read_ending(tmp_path).figures
+    monkeypatch.setenv("COLUMNS", "80")
+    ending = read_ending(tmp_path)
+    assert max(map(len, f"{ending.tables}\n{ending.format()}".splitlines())) <= 80
+    accuracy, _, weakest = ending.figures
     value = evaluation.delivered.figures.frame_accuracy
     assert value == pytest.approx(1 - 8.6 / 40 / 3, abs=0.02)
     assert accuracy.startswith(
         f"Frame accuracy: {100 * value:.1f} % on 39 events in 6 min 0 s of 3 recordings"
     )
-    assert "; 3 groups; always background 7" in accuracy
+    assert "; 3 groups; saying always background gives 7" in accuracy
     low, high = map(int, accuracy.partition("interval ")[2].partition(";")[0].split(" to "))
     assert low < 100 * value < high
     assert low < 100 * wilson_interval(30 * value, 30)[0], "3,600 frames tell less than 30 independent ones"
