@@ -26,7 +26,7 @@ from cocon.registry.views import (
     VIEWS,
     view_named,
 )
-from cocon.text.terminal import aligned as in_columns
+from cocon.text.terminal import aligned
 from cocon.text.words import counted
 
 COLUMNS = 100  # the width of text in a file, and the greatest width of prose
@@ -216,40 +216,27 @@ def named_splits(splits: Sequence[str]) -> str:
     return f"{'splits' if len(splits) > 1 else 'split'} {listed_splits(splits)}"
 
 
-def aligned(table: list[list[str]]) -> str:
-    """Format rows of text as aligned columns, with a rule below the headings."""
-    head, *lines = in_columns(table).split("\n")
-    return "\n".join([head, "-" * max(map(len, [head, *lines])), *lines])
-
-
 def in_blocks(table: list[list[str]], width: int) -> str:
-    """Format rows like :func:`aligned`. Columns beyond ``width`` continue below, after the first one again.
+    """Format rows of text as aligned columns, with a rule below the headings.
 
-    A row of a single text is a heading within the table.
+    Columns beyond ``width`` continue below, after the first one again. A row of a single text is a heading
+    within the table.
     """
-    blocks = [[0]]
-    for column in range(1, len(table[0])):
-        if len(blocks[-1]) > 1 and _width_of(_selected(table, [*blocks[-1], column])) > width:
-            blocks.append([0])
+    first, *columns = zip(*(row for row in table if len(row) > 1), strict=True)
+    blocks = [[first]]
+    for column in columns:
+        if len(blocks[-1]) > 1 and max(map(len, _lines([*blocks[-1], column]))) > width:
+            blocks.append([first])
         blocks[-1].append(column)
     lines = []
-    for block in blocks:
-        head, rule, *others = aligned(_selected(table, block)).split("\n")
-        formatted = iter(others)
-        lines += [head, rule]
-        lines += [next(formatted) if len(row) > 1 else row[0] for row in table[1:]]
+    for head, *others in map(_lines, blocks):
+        lines += [head, "-" * max(map(len, [head, *others]))]
+        lines += [others.pop(0) if len(row) > 1 else row[0] for row in table[1:]]
     return "\n".join(lines)
 
 
-def _selected(table: list[list[str]], columns: Sequence[int]) -> list[list[str]]:
-    """Return some columns of a table, without the headings within it."""
-    return [[row[column] for column in columns] for row in table if len(row) > 1]
-
-
-def _width_of(table: list[list[str]]) -> int:
-    """Return the length of the longest line of a table, without the headings within it."""
-    lines = in_columns([row for row in table if len(row) > 1]).split("\n")
-    return max(map(len, lines))
+def _lines(columns: Sequence[Sequence[str]]) -> list[str]:
+    return aligned(list(zip(*columns, strict=True))).split("\n")
 
 
 def terminal_width() -> int:

@@ -4,13 +4,14 @@ from collections.abc import Iterator, Sequence
 
 from cocon.datasets.registry import source
 from cocon.evaluation import authors_code
-from cocon.evaluation.accuracy_table import aligned, in_blocks, terminal_width, wrapped
+from cocon.evaluation.accuracy_table import in_blocks, terminal_width, wrapped
 from cocon.evaluation.class_tables import class_table
 from cocon.evaluation.comparison import Comparison
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.paper import CONVENTION, OURS, SOURCES, PaperCell
 from cocon.evaluation.summary import Summary
 from cocon.evaluation.text_table import format_tables
+from cocon.text.terminal import aligned
 
 #: The columns of published figures that are often the same in all rows.
 _OF_THE_SETTING = ("test", "network", "views", "pretrained on", "splits", "coverage")
@@ -21,7 +22,7 @@ def format_summary(summary: Summary) -> str:
     width = terminal_width()
     if summary.multi_label:
         lines = [*summary.multi_label.lines(), summary.seen_note]
-        paragraphs = [aligned(summary.multi_label.metrics.table()), wrapped(lines, width)]
+        paragraphs = [in_blocks(summary.multi_label.metrics.table(), width), wrapped(lines, width)]
     elif not summary.results:
         paragraphs = [wrapped([summary.no_accuracy], width)]
     else:
@@ -33,7 +34,7 @@ def format_summary(summary: Summary) -> str:
         ]
     paragraphs += [_format_comparison(comparison, width) for comparison in summary.comparisons]
     if summary.own and summary.by_class:
-        paragraphs.append(aligned(class_table(summary.by_class)))
+        paragraphs.append(in_blocks(class_table(summary.by_class), width))
     paragraphs.append(wrapped((f"Warning: {warning}" for warning in summary.warnings), width))
     return "\n\n".join(filter(None, paragraphs))
 
@@ -104,9 +105,8 @@ def format_cells(cells: Sequence[PaperCell]) -> str:
 
 def _fitted(table: list[list[str]], width: int) -> str:
     """Format published figures. If they are too wide, what all rows share stands once, above them."""
-    whole = aligned(table)
-    if max(map(len, whole.split("\n"))) <= width:
-        return whole
+    if max(map(len, aligned(table).split("\n"))) <= width:
+        return in_blocks(table, width)
     shared = []
     columns = []
     for title, *texts in zip(*table, strict=True):

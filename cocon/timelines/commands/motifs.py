@@ -13,11 +13,11 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
 from cocon.files import output_file
 from cocon.own.commands.arguments import motif_count
-from cocon.text.terminal import say
+from cocon.text.terminal import aligned, say
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.motifs.discovery import find_motifs, write_motifs
 from cocon.timelines.motifs.names import read_motif_names
-from cocon.timelines.motifs.result import format_motifs, former_motifs
+from cocon.timelines.motifs.result import former_motifs
 from cocon.timelines.recordings.listing import list_untrimmed
 
 
@@ -42,4 +42,4 @@ def run(args: argparse.Namespace) -> None:
         features, args.motifs, groups, former=former_motifs(args.output), names=names
     )
     write_motifs(args.output, motifs, classifier)
-    say(format_motifs(motifs))
+    say("\n".join([aligned(motifs.table()), *motifs.changes, *motifs.warnings]))

@@ -9,7 +9,7 @@ from cocon.datasets.manifest import TRAIN
 from cocon.errors import DatasetError
 from cocon.files.checked import read_object, reading
 from cocon.migrations.timeline_results import upgraded_motifs
-from cocon.text.terminal import aligned, duration, printable
+from cocon.text.terminal import duration, printable
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import Record
 from cocon.timelines.recordings.events import NONE, Event, read_events
@@ -170,14 +170,3 @@ def current_motifs(results: Path) -> Motifs | None:
     if any(row.label != NONE and row.split == TRAIN for row in read_events(results / "events.csv")):
         return None
     return read_motifs(results / MOTIFS)
-
-
-def format_motifs(motifs: Motifs) -> str:
-    """Return the table of the motifs and their warnings, for the terminal."""
-    lines = [
-        f"{motifs.headline()}; --motifs K asks for another number, and --motif-names FILE names them",
-        "",
-        aligned(motifs.table()),
-        "",
-    ]
-    return "\n".join([*lines, *map(printable, [*motifs.changes, *motifs.warnings]), NO_ACCURACY])

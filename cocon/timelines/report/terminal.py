@@ -8,6 +8,7 @@ from cocon.evaluation.ending import Ending, figure_in_words, first_remarks
 from cocon.evaluation.intervals import jackknife_interval, too_few_groups
 from cocon.evaluation.pretraining_gain import gain_sentence
 from cocon.evaluation.summary import read_summary
+from cocon.text.terminal import aligned
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVALUATION
 from cocon.timelines.classifier.intervals import holding
@@ -15,15 +16,16 @@ from cocon.timelines.evaluation import summary as words
 from cocon.timelines.evaluation.matching import NEAR_FRAMES
 from cocon.timelines.evaluation.metrics import frames_in
 from cocon.timelines.evaluation.result import Evaluation, Timeline, Unmeasured, read_evaluation
-from cocon.timelines.motifs.result import NO_ACCURACY, current_motifs, format_motifs
+from cocon.timelines.motifs.result import NO_ACCURACY, current_motifs
 from cocon.timelines.recordings.events import read_events
 
 
 def read_ending(results: Path) -> Ending:
     """Return the ending of the motifs in a data set's folder of results, or else that of its timelines."""
     if motifs := current_motifs(results):
-        figures = [f"The model has {motifs.headline()}; --motifs K asks for another number.", NO_ACCURACY]
-        return Ending(format_motifs(motifs), figures, [*motifs.changes, *motifs.warnings])
+        options = "--motifs K asks for another number, and --motif-names FILE names them"
+        figures = [f"The model has {motifs.headline()}; {options}.", NO_ACCURACY]
+        return Ending(aligned(motifs.table()), figures, [*motifs.changes, *motifs.warnings])
     evaluation = read_evaluation(results / "events" / EVALUATION)
     tables = words.format_evaluation(evaluation)
     if isinstance(evaluation, Unmeasured):
