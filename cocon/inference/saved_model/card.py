@@ -1,10 +1,9 @@
 """The card of a model, in Markdown."""
 
 from collections.abc import Mapping, Sequence
-from statistics import mean
-from typing import Any
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of
+from cocon.evaluation.accuracy_table import Accuracy
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import THRESHOLD_NOTE, class_table, threshold_table
 from cocon.evaluation.headline import Headline
@@ -312,11 +311,11 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
             figures += f"- {_text(summary.seen_note)}\n"
         warnings = "".join(f"\n\nWarning: {_text(warning)}" for warning in summary.warnings)
         return f"{figures}\n{_table(summary.multi_label.metrics.table())}{warnings}"
-    rows = [row for row in config.accuracy if row["protocol"] == "linear"]
+    rows = _results(config, "linear")
     if summary is None or not rows:
         return "Not measured: no linear probe was tested."
     splits = {result.task.split for result in summary.reported}
-    rows = [row for row in rows if row["split"] in splits]
+    rows = [row for row in rows if row.task.split in splits]
     trained = tuple(view for view in config.views if view_named(view).is_encoded)
     local = tuple(view for view in config.views if shards_of(view) not in config.published)
     parts = {  # equal sets of views have the last name, as in the summary
@@ -325,7 +324,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         trained: (ENSEMBLE_TRAINED, f"encoders {training}"),
     }
     used_views = parts.get(config.views, ("", "all views joined"))[1]
-    if any("tradeoffs" in row for row in rows):
+    if any(row.tradeoffs for row in rows):
         used_views = "the views below that have a weight"
     parts[config.views] = ENSEMBLE, f"**this model**: {used_views}"
     lines = ["| features | top-1 | 95 % interval |", "| --- | --- | --- |"]
@@ -333,17 +332,16 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         if not trained and views != config.views:  # "Accuracy against cost" has what it is compared with
             continue
         name, title = parts[views]
-        if len(views) == 1 and all(row["view"] != name for row in rows):
+        if len(views) == 1 and all(row.task.view != name for row in rows):
             name = views[0]
-        if view_rows := [row for row in rows if row["view"] == name]:
-            spread = _interval(view_rows)
-            lines.append(f"| {title} | {100 * mean(row['top1'] for row in view_rows):.1f} % | {spread} |")
+        if view_rows := [row for row in rows if row.task.view == name]:
+            lines.append(f"| {title} | {' | '.join(_cells(view_rows))} |")
     headline = (
         summary.headline() if summary.own else Headline(summary.reported, checkpoints=summary.checkpoints)
     )
     sentences = [
-        f"These figures come from classifiers that were fitted without the {rows[0]['n']:,} test videos; "
-        f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
+        f"These figures come from classifiers that were fitted without the {rows[0].n:,} test videos; "
+        f"the most frequent class has {100 * rows[0].chance:.1f} % of these. This model has seen their "
         "labels too, so do not test it on them. It knows them by their hashes, and says so if you do.",
         summary.seen_note,
         *summary.facts_on(headline),
@@ -364,48 +362,38 @@ def _class_mean(config: ModelConfig, summary: Summary | None) -> str:
 def _finetuned_accuracy(config: ModelConfig, finetuned: Finetuned, summary: Summary | None) -> str:
     """Return the top-1 of the very networks that the model has."""
     view = ENSEMBLE if len(finetuned.shares) > 1 else next(iter(finetuned.shares))
-    wanted = (finetuned.protocol, finetuned.split, view)
-    rows = [row for row in config.accuracy if (row["protocol"], row["split"], row["view"]) == wanted]
-    if not rows:
+    rows = _results(config, finetuned.protocol)
+    row = next((row for row in rows if (row.task.split, row.task.view) == (finetuned.split, view)), None)
+    if row is None:
         return "Not stated when the model was written."
-    row = {key: value for key, value in rows[0].items() if key != "all_splits"}  # those have other networks
-    table = [
-        ("protocol", "top-1", "95 % interval"),
-        (finetuned.protocol, f"{100 * row['top1']:.1f} %", _interval([row])),
-    ]
+    table = [("protocol", "top-1", "95 % interval"), (finetuned.protocol, *_cells([row]))]
     sentences = [
-        f"This model has not seen the labels of these {row['n']:,} test videos; the most frequent class has "
-        f"{100 * row['chance']:.1f} % of them."
+        f"This model has not seen the labels of these {row.n:,} test videos; the most frequent class has "
+        f"{100 * row.chance:.1f} % of them."
     ]
     if summary:
-        headline = Headline([Result.from_row(row)])
+        headline = Headline([row])
         sentences += [summary.seen_note, *summary.facts_on(headline), *summary.warnings_on(headline)]
-    # A mean over several splits is of other networks too.
-    class_mean = "" if rows[0].get("all_splits") else _class_mean(config, summary)
+    # A mean over several splits is of other networks.
+    class_mean = "" if row.all_splits else _class_mean(config, summary)
     return "\n\n".join(filter(None, [class_mean, _table(table), *map(_text, sentences)]))
 
 
-def _interval(rows: Sequence[Mapping[str, Any]]) -> str:
-    """Return the interval of one cell's mean over its splits, with the number of groups behind it."""
-    first = rows[0]
+def _results(config: ModelConfig, protocol: str) -> list[Result]:
+    return [Result.from_row(row) for row in config.accuracy if row["protocol"] == protocol]
+
+
+def _cells(rows: Sequence[Result]) -> tuple[str, str]:
+    """Return the mean accuracy of some splits, and its interval with the number of groups behind it."""
+    accuracy = Accuracy(rows)
     splits = f"mean of {len(rows)} splits" if len(rows) > 1 else ""
-    if interval := first.get("all_splits"):
-        low = interval["low"]
-        high = interval["high"]
-        groups = interval["groups"]
-    elif splits:
-        return splits
-    else:
-        low, high = first["ci95"]
-        groups = first.get("groups")
-    notes = [splits, counted(groups, "group") if groups and (splits or groups < first["n"]) else ""]
-    return ", ".join(filter(None, [f"{100 * low:.1f} to {100 * high:.1f}", *notes]))
+    notes = [f"{100 * accuracy.low:.1f} to {100 * accuracy.high:.1f}", splits, accuracy.basis]
+    return f"{100 * accuracy.value:.1f} %", ", ".join(filter(None, notes))
 
 
 def _speed(config: ModelConfig, weights: Mapping[str, float], fast: Sequence[str]) -> str:
     """Return the section on accuracy against cost; "" without a fast classifier or a choice of views."""
-    rows = [Result.from_row(row) for row in config.accuracy if row["protocol"] == "linear"]
-    tested = next((row.tradeoffs for row in rows if row.tradeoffs), {})
+    tested = next((row.tradeoffs for row in _results(config, "linear") if row.tradeoffs), {})
     if config.finetuned or not (tested or fast):
         return ""
     views = {name: tradeoff.views for name, tradeoff in tested.items()} or {
