@@ -5,7 +5,7 @@ import os
 from collections import Counter
 from collections.abc import Collection, Sequence
 from pathlib import Path, PurePosixPath
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
@@ -25,14 +25,6 @@ log = logging.getLogger(__name__)
 
 class AllSeenError(DatasetError):
     """A model has learned from all the footage that it is to be scored on."""
-
-
-class _Answer(NamedTuple):
-    """The true and the predicted label of a video, and its group; "" if it has none."""
-
-    true: Any
-    predicted: Any
-    group: str
 
 
 def true_groups(videos: Sequence[Video], labels: Sequence[str | None]) -> list[str]:
@@ -129,20 +121,21 @@ def classification_metrics(
         DatasetError: no new video has a label.
     """
     true, learned = unseen_labels(true, is_learned)
-    answers = [_Answer(*row) for row in zip(true, predicted, groups or [""] * len(true), strict=True)]
     labelled = [number for number, label in enumerate(true) if label is not None]
     if not labelled:
         raise DatasetError("no video has a label")
-    metrics = _accuracies([answers[number] for number in labelled], classes)
+    pairs = [(true[number], predicted[number]) for number in labelled]
+    group_by_id = {f"#{number}": groups[number] if groups else "" for number in labelled}
+    metrics = _accuracies(pairs, group_by_id, classes)
     if unknown := [label for label in metrics["classes"] if label not in classes]:
         log.warning("the model has no class %s: counted as wrong", printable(", ".join(map(repr, unknown))))
     return metrics | {"learned": learned, "others": None if learned is None else metrics}
 
 
-def _accuracies(answers: Sequence[_Answer], classes: Sequence[Any]) -> dict[str, Any]:
-    """Return the figures of some videos."""
-    pairs = [(answer.true, answer.predicted) for answer in answers]
-    groups = {f"#{number}": answer.group for number, answer in enumerate(answers)}
+def _accuracies(
+    pairs: list[tuple[Any, Any]], groups: dict[str, str], classes: Sequence[Any]
+) -> dict[str, Any]:
+    """Return the figures of some videos, given the true and the predicted label of each, and its group."""
     hits_N = np.array([label == prediction for label, prediction in pairs], float)
     interval = interval_of(hits_N, list(groups), groups)
     true_counts = Counter(label for label, _ in pairs)
@@ -172,11 +165,22 @@ def _accuracies(answers: Sequence[_Answer], classes: Sequence[Any]) -> dict[str,
 
 def describe(metrics: dict[str, Any]) -> str:
     """Format the result of :func:`classification_metrics` for the terminal."""
+    rows = [["class", "videos", "precision", "recall", "F1"]]
+    for label, class_metrics in metrics["classes"].items():
+        percentages = [per_cent(class_metrics[name]) for name in ("precision", "recall", "f1")]
+        rows.append([printable(str(label)), str(class_metrics["n"]), *percentages])
+    low, high = map(per_cent, metrics["interval"])
+    has_groups = metrics["groups"] < metrics["n"]
+    groups = f" from {counted(metrics['groups'], 'group')}" if has_groups else ""
     remark = "; the model was given none of these labels" if metrics["learned"] == 0 else ""
-    text = _table_and_accuracy(metrics, remark)
-    if metrics["learned"]:
-        text += f"\n{left_out_in_words(counted(metrics['learned'], 'video'))}"
-    return text
+    lines = [
+        aligned(rows),
+        f"accuracy {per_cent(metrics['accuracy'])} % of {metrics['n']} videos{groups} "
+        f"(95 % interval: {low} to {high}); balanced {per_cent(metrics['balanced_accuracy'])} %{remark}",
+        too_few_groups(metrics["groups"], "videos") if has_groups else "",
+        left_out_in_words(counted(metrics["learned"], "video")) if metrics["learned"] else "",
+    ]
+    return "\n".join(filter(None, lines))
 
 
 def describe_refusals(true: Sequence[Any], results: Sequence[Result], classes: Collection[Any]) -> str:
@@ -196,20 +200,3 @@ def describe_refusals(true: Sequence[Any], results: Sequence[Result], classes: C
         right = sum(hits) + unknown.count(None)
         text += f"; with these, {right:,} of all {len(answers):,} get the right answer"
     return text
-
-
-def _table_and_accuracy(metrics: dict[str, Any], remark: str = "") -> str:
-    rows = []
-    for label, class_metrics in metrics["classes"].items():
-        percentages = [per_cent(class_metrics[name]) for name in ("precision", "recall", "f1")]
-        rows.append([printable(str(label)), str(class_metrics["n"]), *percentages])
-    low, high = map(per_cent, metrics["interval"])
-    has_groups = metrics["groups"] < metrics["n"]
-    groups = f" from {counted(metrics['groups'], 'group')}" if has_groups else ""
-    caution = too_few_groups(metrics["groups"], "videos") if has_groups else ""
-    return (
-        f"{aligned([['class', 'videos', 'precision', 'recall', 'F1'], *rows])}\n"
-        f"accuracy {per_cent(metrics['accuracy'])} % of {metrics['n']} videos{groups} "
-        f"(95 % interval: {low} to {high}); balanced {per_cent(metrics['balanced_accuracy'])} %{remark}\n"
-        f"{caution}"
-    ).rstrip()

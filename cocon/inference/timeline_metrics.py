@@ -34,12 +34,19 @@ class TimelineMetrics(NamedTuple):
         baseline: the metrics of always predicting the most frequent class.
         most_frequent: that class, or None for the background.
         recordings: the number of annotated recordings.
+        learned: the annotated seconds that are left out; None if the model does not know what it has learned.
     """
 
     model: Figures
     baseline: Figures
     most_frequent: str | None
     recordings: int
+    learned: float | None = None
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the model's figures, with ``learned``, and once more as ``others`` if that is known."""
+        figures = self.model.model_dump(mode="json")
+        return figures | {"learned": self.learned, "others": None if self.learned is None else figures}
 
     def describe(self) -> str:
         """Format the metrics as tables for the terminal."""
@@ -49,32 +56,10 @@ class TimelineMetrics(NamedTuple):
             {"this model": self.model, always_in_words(self.most_frequent): self.baseline}
         )
         tables = "\n\n".join(map(aligned, [*class_tables(self.model), overview]))
-        return f"{events} in the annotated {duration(self.model.seconds)} of {recordings}\n{tables}"
-
-
-class ScoredTimelines(NamedTuple):
-    """The accuracy of timelines in the annotated time that is new to the model.
-
-    Attributes:
-        new: the metrics of that time.
-        learned: the annotated seconds that are left out; None if the model does not know what it has learned.
-    """
-
-    new: TimelineMetrics
-    learned: float | None
-
-    def as_dict(self) -> dict[str, Any]:
-        """Return the model's figures, with ``learned``, and once more as ``others`` if that is known."""
-        figures = self.new.model.model_dump(mode="json")
-        return figures | {"learned": self.learned, "others": None if self.learned is None else figures}
-
-    def describe(self) -> str:
-        """Format the metrics as tables for the terminal."""
+        text = f"{events} in the annotated {duration(self.model.seconds)} of {recordings}\n{tables}"
         if self.learned == 0:
-            return f"all of this time is new to the model:\n{self.new.describe()}"
-        if self.learned:
-            return f"{self.new.describe()}\n{left_out_in_words(duration(self.learned))}"
-        return self.new.describe()
+            return f"all of this time is new to the model:\n{text}"
+        return f"{text}\n{left_out_in_words(duration(self.learned))}" if self.learned else text
 
 
 def scored_timelines(
@@ -82,7 +67,7 @@ def scored_timelines(
     results: Sequence[Result],
     classes: Sequence[str],
     learned: Learned | None,
-) -> ScoredTimelines:
+) -> TimelineMetrics:
     """Return the :func:`timeline_metrics` of the time that the model has not ``learned``.
 
     Raises:
@@ -97,11 +82,11 @@ def scored_timelines(
     if unknown := _unknown_classes(annotated, classes):
         log.warning("the model has no class %s: counted as missed", printable(", ".join(map(repr, unknown))))
     if learned is None:
-        return ScoredTimelines(timeline_metrics(annotated, results, classes), None)
+        return timeline_metrics(annotated, results, classes)
     new = learned.other_time(annotated)
     if not new:
         raise all_seen(duration(_seconds(annotated)))
-    return ScoredTimelines(timeline_metrics(new, results, classes), _seconds(annotated) - _seconds(new))
+    return timeline_metrics(new, results, classes)._replace(learned=_seconds(annotated) - _seconds(new))
 
 
 def _seconds(annotated: Mapping[Path, Sequence[Event]]) -> float:

@@ -46,7 +46,7 @@ def test_unknown_time_is_left_out_and_an_unreadable_recording_is_missed() -> Non
 def test_events_name_their_classes_in_any_spelling() -> None:
     annotated = {A: rows((0, 4, "A"), (4, 10, "b_"))}
     scored = scored_timelines(annotated, [timeline(A, (0, 4, "a"), (4, 10, "b"))], "ab", None)
-    assert scored.new.model.frame_accuracy == 1
+    assert scored.model.frame_accuracy == 1
 
 
 def test_a_point_event_may_be_half_a_second_off() -> None:
