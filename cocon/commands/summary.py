@@ -44,7 +44,7 @@ from cocon.evaluation.summary import (
 )
 from cocon.evaluation.summary_comparisons import with_comparisons
 from cocon.evaluation.summary_text import format_cells, format_summary
-from cocon.evaluation.training_notes import notes_of_checkpoints, notes_of_training, notes_on
+from cocon.evaluation.training_notes import notes_of_checkpoints, notes_on
 from cocon.files import output_file, write_csv, write_json
 from cocon.registry.forms import code_or, form_named
 from cocon.registry.pretrainings import RANDOM
@@ -131,7 +131,7 @@ def run(args: argparse.Namespace) -> None:
     seen = parse_settings(args.seen, Seen).root
     checkpoints = sorted({path.parent.name for path in args.imported})
     results = [row if row.task.pretraining in checkpoints else _with_seen(row, seen) for row in results]
-    notes = notes_on(results, args.encoders)
+    notes = notes_on((row.task.pretraining for row in results), args.encoders)
     notes += notes_on_convergence({result.task: path for path, result in stored.items()})
     notes += notes_of_checkpoints(args.imported)
     if args.given_encoders:
@@ -195,9 +195,7 @@ def _with_multi_label(summary: Summary, args: argparse.Namespace, videos: Sequen
         write_label_predictions(args.predictions, tests, videos)
     if not tests:
         return summary
-    notes = list(summary.notes)
-    for name in dict.fromkeys(test.task.pretraining for test in tests) if args.encoders else ():
-        notes += notes_of_training(args.encoders / name / "log.jsonl", name)
+    notes = summary.notes + notes_on((test.task.pretraining for test in tests), args.encoders)
     return replace(summary, notes=notes, multi_label=MultiLabelResult.of(tests, videos))
 
 

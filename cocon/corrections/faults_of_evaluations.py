@@ -1,19 +1,18 @@
 """The corrections of classifiers, fine-tunings, summaries and exports."""
 
-import json
 import re
 from collections import Counter
-from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from cocon.config.keys_read import mirror_settings
 from cocon.config.schema import Finetune, Recipe
 from cocon.corrections.correction import Correction, StoredResult
 from cocon.datasets.label_counts import are_unequal
 from cocon.datasets.manifest import TEST, TRAIN, VALIDATION
-from cocon.files.checked import read_object
+from cocon.evaluation.training_notes import stored_metadata
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLES, view_named
+from cocon.workflow.records.store import read
 
 #: The metrics or the fine-tuned classifier of one row of a summary.
 _ROW = re.compile(
@@ -67,13 +66,6 @@ def _version(result: StoredResult) -> int:
     return int(result.made_with.get("version", 1))
 
 
-def _json_of(result: StoredResult, name: str = "") -> dict[str, Any]:
-    """Return the content of a result, or of a file in its folder; nothing if that is missing or damaged."""
-    with suppress(OSError, ValueError):
-        return read_object(result.path / name)
-    return {}
-
-
 def _is_uncalibrated_or_pruned(result: StoredResult) -> bool:
     """Return whether the record of an ensemble, an audit or a model is not of today's weighted classifier."""
     return (
@@ -116,7 +108,7 @@ def _has_narrow_intervals(result: StoredResult) -> bool:
     """Return whether a table has counted test videos of one group as independent."""
     if result.name in ("summary.json", "paper.json"):
         # The rows tell, since a later release may have written the record. Timelines always had groups.
-        rows = _json_of(result).get("rows", [])
+        rows = read(result.path).get("rows", [])
         ignores_groups = any("groups" not in row and row.get("protocol") != "segmentation" for row in rows)
         ignores_groups = ignores_groups and result.began_before("0.14.0")
     else:
@@ -140,19 +132,8 @@ def _is_mirrored_against_settings(result: StoredResult) -> bool:
         return False
     if result.path.suffix == ".json":
         return _version(result) < _TESTED_APART
-    return _says_mirrored(result)
-
-
-def _says_mirrored(result: StoredResult) -> bool:
-    """Return whether the file of a classifier says that it was trained on mirror images. No record does."""
-    from safetensors import SafetensorError, safe_open
-
-    with (
-        suppress(OSError, SafetensorError, KeyError, ValueError),
-        safe_open(result.path, "numpy") as file,  # type: ignore[no-untyped-call, unused-ignore]
-    ):
-        return bool(json.loads((file.metadata() or {})["cocon"]).get("mirror", True))
-    return False
+    metadata = stored_metadata(result.path)  # no record says whether it was trained on mirror images
+    return bool(metadata and metadata.get("mirror", True))
 
 
 def _is_tested_on_unseen_mirror_images(result: StoredResult) -> bool:
@@ -167,7 +148,7 @@ def _exports_other_encoders(result: StoredResult) -> bool:
     """Return whether an export has encoders of its own data set, in spite of ``pretrain_on``."""
     if not result.name.startswith("export/") or result.config.trained_on(result.dataset) == result.dataset:
         return False
-    return _json_of(result, "config.json").get("dataset") == result.dataset
+    return read(result.path / "config.json").get("dataset") == result.dataset
 
 
 CORRECTIONS: tuple[Correction, ...] = (

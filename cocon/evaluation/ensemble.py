@@ -53,15 +53,17 @@ def view_weights(views: Mapping[str, object], weights: Mapping[str, float]) -> d
     return chosen
 
 
-def fuse_features(
+def fusion_of(
     protocol: str,
     task: Task,
     split: Split,
     features: Mapping[str, Features],
     weights: Mapping[str, float],
     settings: Section,
-) -> Scores:
-    """Evaluate all views together, by joined features if the protocol can, else by mean probabilities.
+) -> Callable[[list[str]], Scores]:
+    """Return a function that scores the ensemble of any subset of the views, fitting no view twice.
+
+    It joins their features if the protocol can, and else averages their probabilities.
 
     Args:
         protocol: The name of a protocol that reads features.
@@ -74,19 +76,6 @@ def fuse_features(
     Raises:
         DatasetError: Too few videos have all views.
     """
-    chosen = {view: weights[view] for view in features}
-    return _fusion(protocol, task, split, features, chosen, settings)(list(features))
-
-
-def _fusion(
-    protocol: str,
-    task: Task,
-    split: Split,
-    features: Mapping[str, Features],
-    weights: Mapping[str, float],
-    settings: Section,
-) -> Callable[[list[str]], Scores]:
-    """Return a function that scores the ensemble of any subset of the views, fitting no view twice."""
     entry = PROTOCOLS[protocol]
     if entry.joined:
         join = entry.load_joined()
@@ -192,7 +181,7 @@ def best_views(
     subsets = [list(subset) for size in range(len(views), 0, -1) for subset in combinations(views, size)]
     hits: list[list[bool]] = [[] for _ in subsets]
     for fold in folds_of(split, groups, features):
-        fuse = _fusion(protocol, task, fold, features, weights, settings)
+        fuse = fusion_of(protocol, task, fold, features, weights, settings)
         for subset_hits, subset in zip(hits, subsets, strict=True):
             subset_hits += fuse(subset).hits().tolist()
     if not hits[0]:

@@ -12,7 +12,7 @@ from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, UNTAUGHT
 from cocon.datasets.few_labels import with_labels
 from cocon.datasets.manifest import dataset_name, read_manifest
 from cocon.errors import ConfigError
-from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
+from cocon.evaluation.ensemble import best_views, fuse_probabilities, fusion_of, view_weights
 from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted, read_teachers, scores_of, tradeoff_of
 from cocon.evaluation.metrics import Task, Tradeoff
 from cocon.evaluation.multi_label import LabelScores
@@ -117,9 +117,8 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
         elif method == "best" and len(tables) > 1:
             best = best_views(protocol, task, split, groups, tables, weights, section)
             weights = {view: weights[view] for view in best}
-        scores = fuse_features(
-            protocol, task, split, {view: tables[view] for view in weights}, weights, section
-        )
+        fuse = fusion_of(protocol, task, split, {view: tables[view] for view in weights}, weights, section)
+        scores = fuse(list(weights))
     if teachers and not any(view_named(view).is_encoded for view in tables):
         training_set = partial(TrainingSet.of, split, groups, unlabelled=unlabelled, switches=settings)
         rivals = {ALL_VIEWS: training_set(tables | teachers)}

@@ -1,28 +1,27 @@
 """Reads what a result must say about its trainings: that one failed, had labels, or ran elsewhere."""
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from cocon.datasets.registry import source
-from cocon.evaluation.metrics import Result
 from cocon.files.checked import parse_object
 from cocon.registry.views import PHOTOGRAPH
 
 
-def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[str]:
+def notes_on(pretrainings: Iterable[str], encoders: Path | None) -> list[str]:
     """Return notes on trainings that failed, and on encoders that started from supervised weights.
 
     Args:
-        results: The rows.
+        pretrainings: Their names, which may recur.
         encoders: Folder with one folder per pretraining; those of other splits lie in ``split<N>`` beside it.
     """
     if encoders is None:
         return []
     notes: list[str] = []
-    for name in dict.fromkeys(result.task.pretraining for result in results):
+    for name in dict.fromkeys(pretrainings):
         for folder in [encoders, *encoders.parent.glob("split*/pretrain")]:
             notes += notes_of_training(folder / name / "log.jsonl", name)
     return list(dict.fromkeys(notes))
@@ -50,19 +49,19 @@ def notes_of_checkpoints(encoders: Sequence[Path]) -> list[str]:
     for path in encoders:
         name = path.parent.name
         notes.setdefault(name, [f"{name} was trained elsewhere, and may have seen the test videos."])
-        notes[name].append(str(_metadata(path).get("note", "")))
+        notes[name].append(str(stored_metadata(path).get("note", "")))
     return [" ".join(dict.fromkeys(sentences)).strip() for sentences in notes.values()]
 
 
 def _initial_weights(checkpoint: Path) -> str:
     """Return the data set whose weights an encoder started from, or "" if none or unknown."""
-    weights = str(_metadata(checkpoint).get("network", {}).get("weights", "random"))
+    weights = str(stored_metadata(checkpoint).get("network", {}).get("weights", "random"))
     return "" if weights == "random" else weights
 
 
-def _metadata(encoder: Path) -> dict[str, Any]:
-    """Return what an encoder's file says of itself; nothing if it is missing or damaged."""
-    with suppress(OSError, ValueError, KeyError, MemoryError, OverflowError), encoder.open("rb") as file:
+def stored_metadata(network: Path) -> dict[str, Any]:
+    """Return what a network's file says of itself; nothing if it is missing or damaged."""
+    with suppress(OSError, ValueError, KeyError, MemoryError, OverflowError), network.open("rb") as file:
         # The header of a safetensors file: a summary needs neither that package nor torch.
         header_length = int.from_bytes(file.read(8), "little")
         header = parse_object(file.read(header_length))

@@ -8,7 +8,7 @@ from cocon.config.schema import Linear, Retrieval
 from cocon.datasets.labelled_split import labelled_split
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation import retrieval
-from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
+from cocon.evaluation.ensemble import best_views, fuse_probabilities, fusion_of, view_weights
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.features.clips.table import Features
 from tests.evaluation.conftest import TASK, make_features, make_videos, run
@@ -118,7 +118,7 @@ VIEWS = {
 
 
 def test_retrieval_adds_cosines() -> None:
-    fused = fuse_features("retrieval", TASK, SPLIT, VIEWS, {"rgb": 2.0, "flow": 2.0}, Retrieval())
+    fused = fusion_of("retrieval", TASK, SPLIT, VIEWS, {"rgb": 2.0, "flow": 2.0}, Retrieval())(list(VIEWS))
     alone = [
         retrieval.evaluate(TASK, SPLIT, features, Retrieval()).hits().mean() for features in VIEWS.values()
     ]
@@ -135,7 +135,7 @@ def test_retrieval_adds_cosines() -> None:
 
 
 def test_retrieval_with_one_weight_is_that_view() -> None:
-    fused = fuse_features("retrieval", TASK, SPLIT, VIEWS, {"rgb": 0.0, "flow": 1.0}, Retrieval())
+    fused = fusion_of("retrieval", TASK, SPLIT, VIEWS, {"rgb": 0.0, "flow": 1.0}, Retrieval())(list(VIEWS))
     alone = retrieval.evaluate(TASK, SPLIT, VIEWS["flow"], Retrieval())
     np.testing.assert_array_equal(fused.neighbours, alone.neighbours)
 
