@@ -21,37 +21,25 @@ from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.machine import Machine
 from cocon.wiring.patches import MissingInternalError, optional, options, planning
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.backend_choice import uses_conda
-from cocon.workflow.project import Project
 from cocon.workflow.records.lists import errors_named
 from cocon.workflow.stages import downloads
 
 
-class Downloads:
+class Downloads(PartOfRun):
     """The downloads of one run.
 
     Args:
-        workflow: Snakemake's workflow.
-        project: the project of the run.
+        run: the workflow and its project.
         machine: where its jobs are executed.
         checkpoints: the Snakefile's ``checkpoints``.
-        own_name: returns our name for a rule that may have been renamed.
     """
 
-    def __init__(
-        self,
-        workflow: Any,
-        project: Project,
-        machine: Machine,
-        checkpoints: Any,
-        own_name: Callable[[str], str],
-    ) -> None:
-        self._workflow = workflow
-        self._project = project
-        self._config = project.config
+    def __init__(self, run: Run, machine: Machine, checkpoints: Any) -> None:
+        super().__init__(run)
         self._machine = machine
         self._checkpoints = checkpoints
-        self._own_name = own_name
         self._missing_patch: MissingInternalError | None = None
         self._downloader_by_folder: dict[Path, str] = {}  # several data sets may share their videos
         self._postponed_files: dict[str, list[str]] = defaultdict(list)

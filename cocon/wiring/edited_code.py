@@ -16,8 +16,8 @@ from cocon.errors import ConfigError
 from cocon.text.brace_paths import packed
 from cocon.text.terminal import printable
 from cocon.wiring.reruns import Reruns
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.jobs import Job
-from cocon.workflow.records.store import Records
 
 #: A hint names so many files one by one, and more as patterns for the shell.
 _MOST_FILES = 8
@@ -25,12 +25,11 @@ _MOST_FILES = 8
 _REPETITIONS = ("run", "split")
 
 
-class EditedCode:
-    """The results of other code among those that one run of Snakemake's ``workflow`` needs."""
+class EditedCode(PartOfRun):
+    """The results of other code among those that a run needs."""
 
-    def __init__(self, workflow: Any, records: Records, reruns: Reruns) -> None:
-        self._workflow = workflow
-        self._records = records
+    def __init__(self, run: Run, reruns: Reruns) -> None:
+        super().__init__(run)
         self._reruns = reruns
 
     def check(self) -> None:

@@ -22,18 +22,18 @@ from cocon.files import leftovers
 from cocon.wiring.orphans import Orphans
 from cocon.wiring.patches import outputs, planning
 from cocon.wiring.reruns import Reruns
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.jobs import Job
 from cocon.workflow.records import backups
-from cocon.workflow.records.store import Records, read, without_contents
+from cocon.workflow.records.store import read, without_contents
 
 
-class FinishedResults:
-    """The finished results that one run of Snakemake's ``workflow`` is going to replace."""
+class FinishedResults(PartOfRun):
+    """The finished results that a run is going to replace."""
 
-    def __init__(self, workflow: Any, records: Records, reruns: Reruns, orphans: Orphans) -> None:
+    def __init__(self, run: Run, reruns: Reruns, orphans: Orphans) -> None:
+        super().__init__(run)
         self._orphans = orphans
-        self._workflow = workflow
-        self._records = records
         self._reruns = reruns
         self._own_rules: Collection[str] = ()
         self._is_guarded_by_node: dict[Any, bool] = {}

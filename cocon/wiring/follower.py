@@ -1,22 +1,18 @@
 """The moments of a run at which it can follow files that change between runs."""
 
-from typing import Any
-
 from cocon.wiring.reruns import Reruns
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.checks.locks import RunLocks
-from cocon.workflow.project import Project
 
 
-class Follower:
-    """Follows the files of a ``project`` in one run of Snakemake's ``workflow``.
+class Follower(PartOfRun):
+    """Follows the files of a project in a run.
 
     Those of a public data set never change, so these methods do nothing. They stand in the order of calls.
     """
 
-    def __init__(self, workflow: Any, project: Project, reruns: Reruns, locks: RunLocks) -> None:
-        self._workflow = workflow
-        self._project = project
-        self._config = project.config
+    def __init__(self, run: Run, reruns: Reruns, locks: RunLocks) -> None:
+        super().__init__(run)
         self._reruns = reruns
         self._locks = locks
 

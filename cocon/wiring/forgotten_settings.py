@@ -41,6 +41,7 @@ from cocon.errors import CoConError, ConfigError, OutputError
 from cocon.files import fingerprint, write_text
 from cocon.text.words import listed
 from cocon.wiring.reruns import Reruns
+from cocon.wiring.run import PartOfRun, Run
 from cocon.wiring.settings import given_files, settings_with
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
@@ -68,16 +69,15 @@ class _Command:
     overridden: list[str] | None = None
 
 
-class ForgottenSettings:
-    """The given settings of a ``project``'s results, in one run of Snakemake's ``workflow``."""
+class ForgottenSettings(PartOfRun):
+    """The given settings of a project's results, in a run."""
 
-    def __init__(self, workflow: Any, project: Project, reruns: Reruns) -> None:
-        self._workflow = workflow
-        self._project = project
+    def __init__(self, run: Run, reruns: Reruns) -> None:
+        super().__init__(run)
         self._reruns = reruns
         self._stored_at_start = cache(self._stored)
         self._project_with = cache(self._new_project)
-        self._new_place_of = cache(partial(_new_place_of, results=project.config.results))
+        self._new_place_of = cache(partial(_new_place_of, results=self._config.results))
         self._new_values = cache(self._find_new_values)
 
     @cached_property
@@ -109,7 +109,7 @@ class ForgottenSettings:
         names_by_dataset = defaultdict(set)
         dag = self._workflow.dag
         for node, job in self._reruns.with_costly_jobs(dag.jobs):
-            stays_outdated = not dag.needrun(node) and self._project.records.reasons(job)  # as with --until
+            stays_outdated = not dag.needrun(node) and self._records.reasons(job)  # as with --until
             if job.dataset in datasets and not stays_outdated:
                 names_by_dataset[job.dataset].add(_name_of(job))
         for dataset, names in names_by_dataset.items():
@@ -121,7 +121,7 @@ class ForgottenSettings:
                     write_text(self._file_of(dataset), json.dumps(document, indent=1) + "\n")
 
     def _file_of(self, dataset: str) -> Path:
-        return self._project.config.results / dataset / FILE
+        return self._config.results / dataset / FILE
 
     def _stored(self, dataset: str) -> dict[str, _Command]:
         """Return the commands by result, without those whose entry is damaged."""
@@ -150,8 +150,8 @@ class ForgottenSettings:
 
     def _lost(self, job: Job) -> dict[str, Any]:
         """Return the values in the record of a result without a note that no setting gives today."""
-        config = self._project.config
-        records = self._project.records
+        config = self._config
+        records = self._records
         if self._is_noted(job) or has_new_defaults(job.dataset) or records.fault(job):
             return {}
         changes = records.changes(job)
@@ -232,7 +232,7 @@ class ForgottenSettings:
                     config.datasets[name] = section.model_copy(update={"table": table})
         add_variants(config)
         project = Project(config)
-        project.records = self._project.records
+        project.records = self._records
         if config.variants:
             project.paths = SharedPaths(project)
         return project
@@ -273,15 +273,15 @@ class ForgottenSettings:
 
     def _kept_settings(self, jobs: Sequence[Job]) -> Path | None:
         """Return the file of settings of the run that has made some results, if that was a single run."""
-        config = self._project.config
-        runs = set(map(self._project.records.run, jobs))
+        config = self._config
+        runs = set(map(self._records.run, jobs))
         results = config.results / config.original_of(jobs[0].dataset)
         return settings_file(results, runs.pop()) if len(runs) == 1 else None
 
     def _error_without_names(self, job: Job, values: dict[str, Any], effect: str, way_on: str) -> ConfigError:
         """Return the error for results that were made with some values, from files that no run has noted."""
         settings = listed([f"{key}: {value}" for key, value in values.items()], 3, quoted=False)
-        defaults = self._project.config.results / job.dataset / DEFAULTS_FILE
+        defaults = self._config.results / job.dataset / DEFAULTS_FILE
         return ConfigError(
             f"the command lacks settings with which {job.dataset} was made ({settings}), "
             f"and so would {effect}",

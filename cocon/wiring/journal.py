@@ -25,7 +25,7 @@ from cocon.machine.run_guard import stopping
 from cocon.registry.rules import STAGE2, rule_named
 from cocon.wiring.patches import scheduler
 from cocon.wiring.patches.planning import plans_for_cluster
-from cocon.workflow.project import Project
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.stages.evaluated import Cell
 from cocon.workflow.stages.seen import seen_options
 from cocon.workflow.watch.job_logs import last_words, position_file
@@ -38,13 +38,11 @@ _KEPT = 5
 _DAY = 86400
 
 
-class Journal:
-    """The journal of one run of Snakemake's ``workflow``. If it cannot be written, the run goes on."""
+class Journal(PartOfRun):
+    """The journal of a run. If it cannot be written, the run goes on."""
 
-    def __init__(self, workflow: Any, project: Project, own_name: Callable[[str], str]) -> None:
-        self._workflow = workflow
-        self._project = project
-        self._own_name = own_name
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
         self._file = FOLDER / f"{time.time_ns()}-{os.getpid()}.jsonl"
         self._unfinished: dict[int, Any] = {}
         self._logs: dict[int, str] = {}
@@ -131,7 +129,7 @@ class Journal:
                 cells.setdefault(node.wildcards.dataset, []).append(cell)
         gates = {}
         for dataset, its_cells in cells.items():
-            original = self._project.config.original_of(dataset)
+            original = self._config.original_of(dataset)
             with suppress(CoConError):  # then it shows no results before its table
                 options = seen_options(self._project, original, its_cells)
                 gates[dataset] = {**options, "manifest": self._project.paths.manifest(original)}

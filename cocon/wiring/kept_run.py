@@ -28,7 +28,7 @@ from cocon.text.terminal import printable
 from cocon.training.provenance import provenance, uncommitted_changes
 from cocon.wiring.request import Request
 from cocon.wiring.reruns import Reruns
-from cocon.workflow.project import Project
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.records.runs import RUNS, SETTINGS, code_of_run
 from cocon.workflow.records.store import RUN_VARIABLE
 
@@ -41,13 +41,11 @@ _COMMENT = """\
 _SECRET_OPTION = re.compile(r"--[\w-]*(key|token|secret|password)[\w-]*")
 
 
-class KeptRun:
-    """The folders that one run of Snakemake's ``workflow`` keeps: one for each data set that has jobs."""
+class KeptRun(PartOfRun):
+    """The folders that a run keeps: one for each data set that has jobs."""
 
-    def __init__(self, workflow: Any, project: Project, reruns: Reruns, request: Request) -> None:
-        self._workflow = workflow
-        self._project = project
-        self._config = project.config
+    def __init__(self, run: Run, reruns: Reruns, request: Request) -> None:
+        super().__init__(run)
         self._reruns = reruns
         self._request = request
         self._name = f"{time.strftime('%Y-%m-%d_%H%M%S')}_{secrets.token_hex(2)}"
@@ -90,11 +88,10 @@ class KeptRun:
         """Note what the run has made. A data set of which it has made nothing loses the run's folder."""
         if not os.environ.pop(RUN_VARIABLE, None):  # no job was started
             return
-        records = self._project.records
         made_here = [
             node
             for node, job in self._reruns.with_jobs(self._planned_nodes)
-            if records.run(job) == self._name
+            if self._records.run(job) == self._name
         ]
         for dataset in self._folders.keys() - self._datasets_of(made_here):
             shutil.rmtree(self._folders.pop(dataset), ignore_errors=True)
@@ -156,7 +153,7 @@ class KeptRun:
             if job.is_training and (node not in self._planned_nodes or has_finished(node)):
                 results = self._config.results / self._config.original_of(job.dataset)
                 name = job.results[0].removesuffix("log.jsonl").rstrip("./")
-                code[name] = code_of_run(results, self._project.records.run(job))
+                code[name] = code_of_run(results, self._records.run(job))
         return dict(sorted(code.items()))
 
     def _write_settings(self) -> None:

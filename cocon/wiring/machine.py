@@ -2,7 +2,6 @@
 
 import os
 from collections import Counter
-from collections.abc import Callable
 from typing import Any
 
 from snakemake.logging import logger
@@ -21,8 +20,8 @@ from cocon.registry.rules import rule_named
 from cocon.text.terminal import size_in_words
 from cocon.wiring.patches.benchmarks import count_forked_jobs
 from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow import backend_choice
-from cocon.workflow.project import Project
 from cocon.workflow.stages.resources import Gpus
 
 #: Conda's variables for environments whose jobs get a GPU. Unasked, it may install builds for the CPU, and on
@@ -33,8 +32,8 @@ _CUDA_BUILDS = {
 }
 
 
-class Machine:
-    """The machine or cluster on which Snakemake's ``workflow`` runs the jobs of a ``project``.
+class Machine(PartOfRun):
+    """The machine or cluster on which Snakemake runs the jobs of a project.
 
     Attributes:
         gpus: tells the rules how many GPUs and threads their jobs request. The dry run, the estimates and
@@ -44,17 +43,15 @@ class Machine:
         largest_requests: by rule, the most MB that one of its jobs has asked for.
     """
 
-    def __init__(self, workflow: Any, project: Project, own_name: Callable[[str], str]) -> None:
-        self._own_name = own_name
-        self._workflow = workflow
-        self._project = project
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
         self._survey: Survey | None = None
-        self.gpus = Gpus(project.config, len(visible_devices()) * allocated_nodes(), self.is_cluster)
-        self.needs = Needs(project, self.gpus)
+        self.gpus = Gpus(self._config, len(visible_devices()) * allocated_nodes(), self.is_cluster)
+        self.needs = Needs(run.project, self.gpus)
         self.memory_mb = 0
         self.largest_requests: Counter[str] = Counter()
         self._warned_rules: set[str] = set()
-        project.has_gpu = lambda: self.gpus.of_job() > 0
+        run.project.has_gpu = lambda: self.gpus.of_job() > 0
         count_forked_jobs()  # in every process, since a rule with `run:` measures itself
 
     def is_cluster(self) -> bool:
@@ -74,14 +71,13 @@ class Machine:
 
     def prepare_conda(self) -> None:
         """Switch conda on if a planned job needs it for a backend that was chosen for the user."""
-        config = self._project.config
         jobs = [
             job
             for job in self._workflow.dag.needrun_jobs()
             if rule_named(self._own_name(job.rule.name)).uses_backend
         ]
         datasets = {job.wildcards.dataset for job in jobs if job.conda_env_spec}
-        if any(backend_choice.uses_conda(config, dataset) for dataset in datasets):
+        if any(backend_choice.uses_conda(self._config, dataset) for dataset in datasets):
             enable_conda(self._workflow)
         if self.uses_conda and self.gpus.of_job():
             for name, value in _CUDA_BUILDS.items():
@@ -96,7 +92,7 @@ class Machine:
         """
         if self.is_cluster():
             return
-        config = self._project.config
+        config = self._config
         allowed = gpus_allowed(self._workflow.global_resources, config.device)
         if config.device != "cpu" and not config.container:  # a container has its own torch
             only_torch_can_count = within_reach() and not self.gpus.here
@@ -164,7 +160,7 @@ class Machine:
 
     def _ask_torch(self) -> None:
         survey = find_gpus()
-        backends_have_own_torch = self.uses_conda or self._project.config.interpreters
+        backends_have_own_torch = self.uses_conda or self._config.interpreters
         if not survey.cards and self.gpus.here and backends_have_own_torch:
             # Their torch may work where ours does not, so each job tries for itself.
             logger.warning(survey.warning)
@@ -186,7 +182,7 @@ class Machine:
         if required and self._survey.problem:
             self._survey.require()
         jobs = [job for job in self._workflow.dag.needrun_jobs() if job.resources.get("gpu")]
-        jobs = [job for job in jobs if job.wildcards.get("dataset") in self._project.config.datasets]
+        jobs = [job for job in jobs if job.wildcards.get("dataset") in self._config.datasets]
         work = [GpuWork(self._own_name(job.rule.name), dict(job.wildcards.items())) for job in jobs]
         prepare_gpus(self._project, self._survey, work, logger)
 

@@ -21,19 +21,18 @@ from cocon.shards.writer import forget
 from cocon.wiring.patches import planning
 from cocon.wiring.repairs import Repairs
 from cocon.wiring.reruns import MARKER, Reruns
-from cocon.workflow.project import Project
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.records.moved import keep_frames
 
 #: the data set of results that combine several
 _COMBINED = ""
 
 
-class Metadata:
-    """The metadata of a ``project`` in one run of Snakemake's ``workflow``; ``reruns`` knows the jobs."""
+class Metadata(PartOfRun):
+    """The metadata of a project in a run; ``reruns`` knows the jobs."""
 
-    def __init__(self, workflow: Any, project: Project, reruns: Reruns) -> None:
-        self._workflow = workflow
-        self._project = project
+    def __init__(self, run: Run, reruns: Reruns) -> None:
+        super().__init__(run)
         self._reruns = reruns
         self._planned_nodes: set[Any] = set()
         self._unwritable: set[str] = set()
@@ -42,7 +41,7 @@ class Metadata:
         """Let results count with the times of their content."""
         planning.count_with_times(self._workflow, self._time_of, own_rules)
         planning.date_jobs(own_rules, self._project.times.has_content_of)
-        for dataset, section in self._project.config.datasets.items():
+        for dataset, section in self._config.datasets.items():
             if section.rendered:
                 self._project.times.load(dataset)
 
@@ -52,43 +51,41 @@ class Metadata:
     @property
     def datasets(self) -> list[str]:
         """The data sets whose records the planning has read."""
-        used = self._reruns.datasets | self._project.records.upgraded
-        return sorted(used & self._project.config.datasets.keys())
+        used = self._reruns.datasets | self._records.upgraded
+        return sorted(used & self._config.datasets.keys())
 
     @property
     def has_unsaved_records(self) -> bool:
         """Whether :meth:`save_records` has anything to write."""
-        config = self._project.config
-        has_other_defaults = any(defaults_after_upgrade(config, name) for name in self._begun())
-        return has_other_defaults or self._project.records.has_unsaved_notes
+        has_other_defaults = any(defaults_after_upgrade(self._config, name) for name in self._begun())
+        return has_other_defaults or self._records.has_unsaved_notes
 
     def _begun(self) -> list[str]:
-        return [name for name in self.datasets if (self._project.config.results / name).is_dir()]
+        return [name for name in self.datasets if (self._config.results / name).is_dir()]
 
     def save_records(self) -> None:
         """Write what the planning has added to the records, and then the defaults, which end an upgrade.
 
         Results that are read-only stay as they are, and every run upgrades them in memory.
         """
-        for dataset in self._project.records.upgraded:
+        for dataset in self._records.upgraded:
             with suppress(OSError, OutputError):
-                name_first_release(self._project.config.results / dataset / FILE)
+                name_first_release(self._config.results / dataset / FILE)
         for node, job in self._reruns.with_jobs(self._workflow.dag.jobs):
-            if len(node.output) > len(job.results) and self._project.records.has_notes_on(job):
+            if len(node.output) > len(job.results) and self._records.has_notes_on(job):
                 files = [*node.output, *filter(os.path.exists, job.side_outputs)]
-                self._project.records.note(job.results, {"files": files})
-        if self._project.records.has_unsaved_notes:
-            self._unwritable |= self._project.records.save()
+                self._records.note(job.results, {"files": files})
+        if self._records.has_unsaved_notes:
+            self._unwritable |= self._records.save()
             self._project.times.read_new_records()
         self.save_defaults(self._begun())
 
     def save_defaults(self, datasets: Iterable[str]) -> None:
         """Store the defaults of some data sets, unless they are stored already."""
-        config = self._project.config
         for dataset in set(datasets) - self._unwritable:
-            if document := defaults_after_upgrade(config, dataset):
+            if document := defaults_after_upgrade(self._config, dataset):
                 with suppress(OSError, OutputError):
-                    store_defaults(config.results / dataset, document)
+                    store_defaults(self._config.results / dataset, document)
 
     def save(self, free_datasets: Collection[str]) -> None:
         """Store what the jobs and later runs need to recognise the videos and the results of the plan.
@@ -117,7 +114,7 @@ class Metadata:
         for node, job in self._reruns.with_jobs(nodes):
             if shard := node.wildcards.get("shard"):
                 shards_by_dataset[job.dataset].add(int(shard))
-        config = self._project.config
+        config = self._config
         for dataset, shards in shards_by_dataset.items():
             listing = self._project.lists.listing(dataset)
             write_shard_lists(config.results / dataset, config.datasets[dataset], listing, shards)
@@ -128,7 +125,7 @@ class Metadata:
         for _, job in self._reruns.with_jobs(nodes):
             for result in job.results:
                 if result.startswith(f"{job.dataset}/shards/") and job.caches:
-                    keep_frames(self._project.config.results / result, are_irreplaceable=bool(job.gone))
+                    keep_frames(self._config.results / result, are_irreplaceable=bool(job.gone))
 
     def after_jobs(self, has_finished: Callable[[Any], bool], repairs: Repairs) -> None:
         """Note the results of the jobs that have finished."""
@@ -152,6 +149,6 @@ class Metadata:
     def forget_shards(self, datasets: Iterable[str]) -> None:
         """Remove the lists and the second names of shards. No other run may be using their data sets."""
         for dataset in datasets:
-            remove_shard_lists(self._project.config.results / dataset)
-            for link in (self._project.config.results / dataset).glob("shards/*/.*.last"):
+            remove_shard_lists(self._config.results / dataset)
+            for link in (self._config.results / dataset).glob("shards/*/.*.last"):
                 forget(link.with_name(f"{link.stem.lstrip('.')}.h5"))

@@ -1,7 +1,7 @@
 """Checks that the planned jobs can run, and gets the weights that they need."""
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any
 
 from snakemake.logging import logger
@@ -15,31 +15,20 @@ from cocon.text.terminal import printable
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.machine import Machine
 from cocon.wiring.request import Request
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.backend_choice import uses_conda
 from cocon.workflow.checks import plugins, prerequisites, trainings
-from cocon.workflow.project import Project
 from cocon.workflow.stages import downloads, extraction
 
 
-class Plan:
-    """The jobs that Snakemake's ``workflow`` has planned so far. A download adds more."""
+class Plan(PartOfRun):
+    """The jobs that Snakemake has planned so far. A download adds more."""
 
-    def __init__(
-        self,
-        workflow: Any,
-        project: Project,
-        request: Request,
-        machine: Machine,
-        downloads: Downloads,
-        own_name: Callable[[str], str],
-    ) -> None:
-        self._workflow = workflow
-        self._project = project
-        self._config = project.config
+    def __init__(self, run: Run, request: Request, machine: Machine, downloads: Downloads) -> None:
+        super().__init__(run)
         self._request = request
         self._machine = machine
         self._downloads = downloads
-        self._own_name = own_name
 
     @property
     def has_jobs(self) -> bool:

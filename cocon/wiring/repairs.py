@@ -23,24 +23,23 @@ from cocon.errors import OutputError
 from cocon.registry.pretrainings import STAGE2_FOLDER
 from cocon.text.terminal import printable
 from cocon.wiring.reruns import MARKER, Reruns
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.jobs import Job
-from cocon.workflow.project import Project
 from cocon.workflow.records.store import is_costly
 from cocon.workflow.records.times import State
 
 
-class Repairs:
-    """The repairs of a ``project`` in one run of Snakemake's ``workflow``.
+class Repairs(PartOfRun):
+    """The repairs of a project in a run.
 
     Attributes:
         skipped: the planned nodes that did not have to run.
         has_same_inputs: tells whether a node whose turn has come has the settings and inputs of its last run.
     """
 
-    def __init__(self, workflow: Any, project: Project, reruns: Reruns) -> None:
-        self._workflow = workflow
-        self._project = project
-        self._times = project.times
+    def __init__(self, run: Run, reruns: Reruns) -> None:
+        super().__init__(run)
+        self._times = run.project.times
         self._reruns = reruns
         self._lacks_costly_results = cache(self._find_costly_gap)
         self._warn_once = cache(partial(logger.warning, extra={"differs_from_record": True}))
@@ -54,9 +53,9 @@ class Repairs:
         """Return the input that repeats a job, if one of its outputs is to be rebuilt."""
         if not self._workflow.is_main_process or (job.is_training and not self._workflow.touch):
             return []
-        if self._project.config.shard_storage and job.results[0].startswith(f"{job.dataset}/shards/"):
+        if self._config.shard_storage and job.results[0].startswith(f"{job.dataset}/shards/"):
             return []  # its record names a local copy, which Snakemake fetches and deletes
-        outputs = self._times.outputs_of(job.dataset, self._project.records.path(job.results[0]))
+        outputs = self._times.outputs_of(job.dataset, self._records.path(job.results[0]))
         is_cheap = not job.file and not is_costly(job.results[0])
         return self.marker(job.dataset, outputs, is_cheap=is_cheap)
 
@@ -84,7 +83,7 @@ class Repairs:
 
     def _find_costly_gap(self, dataset: str) -> bool:
         """Return whether a job of a data set could bring an extraction or a training into the plan."""
-        config = self._project.config
+        config = self._config
         if dataset not in config.datasets:
             return True
         source = config.trained_on(dataset)
@@ -105,7 +104,7 @@ class Repairs:
         folder, name = os.path.split(path)
         if name != STAGE2_FOLDER:
             return True
-        dataset = os.path.relpath(path, self._project.config.results).partition("/")[0]
+        dataset = os.path.relpath(path, self._config.results).partition("/")[0]
         copies = fnmatch.filter(self._times.outputs_of(dataset), f"{glob.escape(folder)}/*.safetensors")
         return not copies or not all(map(os.path.exists, copies))
 
@@ -151,8 +150,8 @@ class Repairs:
             self._warn(f"{path} is {state}", f"copy it again; or {ways}")
 
     def _name_missing(self, paths: Sequence[str]) -> None:
-        dataset, _, name = os.path.relpath(paths[-1], self._project.config.results).partition("/")
-        is_shard = name.startswith("shards/") and dataset not in self._project.config.variants
+        dataset, _, name = os.path.relpath(paths[-1], self._config.results).partition("/")
+        is_shard = name.startswith("shards/") and dataset not in self._config.variants
         target = f"extract_{dataset}" if is_shard else paths[-1]
         self._warn(
             f"results that this run does not need are missing: {named(paths)}",

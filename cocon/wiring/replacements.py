@@ -34,8 +34,8 @@ from cocon.text.terminal import printable, roughly
 from cocon.wiring.forgotten_settings import ForgottenSettings
 from cocon.wiring.request import Request
 from cocon.wiring.reruns import Reruns
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.jobs import LABELLED_VIDEOS, Job
-from cocon.workflow.project import Project
 from cocon.workflow.records.runs import classes_of_run
 
 #: In seconds. Less work is made again over night.
@@ -46,16 +46,11 @@ _NEW_FOLDER = "keep them by setting `results` to a new folder"
 Jobs = Mapping[Any, Job]
 
 
-class Replacements:
-    """The costly results of a ``project`` that one run of Snakemake's ``workflow`` would replace."""
+class Replacements(PartOfRun):
+    """The costly results of a project that a run would replace."""
 
-    def __init__(
-        self, workflow: Any, project: Project, reruns: Reruns, request: Request, settings: ForgottenSettings
-    ) -> None:
-        self._workflow = workflow
-        self._project = project
-        self._config = project.config
-        self._records = project.records
+    def __init__(self, run: Run, reruns: Reruns, request: Request, settings: ForgottenSettings) -> None:
+        super().__init__(run)
         self._reruns = reruns
         self._request = request
         self._settings = settings

@@ -1,9 +1,8 @@
 """What the command line asks for, and what a run says about its settings before it plans."""
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import cached_property
-from typing import Any
 
 from snakemake.logging import logger
 
@@ -12,30 +11,26 @@ from cocon.config.defaults import kept_keys
 from cocon.config.ignored import notices
 from cocon.config.load import first_file
 from cocon.config.migrations.settings import notices_of_retired
-from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.config.unread import unread_files, unread_loss_keys
 from cocon.text.terminal import printable
 from cocon.wiring.patches import internal
+from cocon.wiring.run import PartOfRun, Run
 from cocon.wiring.settings import given_settings
 from cocon.workflow.checks import trial
 from cocon.workflow.checks.used_encoders import describe_model_views, warnings_of_pretrain_on
 
 
-class Request:
-    """The targets and options of Snakemake's ``workflow``. They are known once the planning begins.
+class Request(PartOfRun):
+    """The targets and options of Snakemake. They are known once the planning begins.
 
     Attributes:
         is_part_of_another: whether a user's Snakefile includes ours, or uses it as a module.
     """
 
-    def __init__(
-        self, workflow: Any, config: Config, default_datasets: Sequence[str], own_name: Callable[[str], str]
-    ) -> None:
-        self._workflow = workflow
-        self._config = config
+    def __init__(self, run: Run, default_datasets: Sequence[str]) -> None:
+        super().__init__(run)
         self._default_datasets = default_datasets
-        self._own_name = own_name
         self.is_part_of_another = False
 
     @property

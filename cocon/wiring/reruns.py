@@ -22,6 +22,7 @@ from cocon.datasets.findings import named
 from cocon.registry.rules import rule_named
 from cocon.text.terminal import printable
 from cocon.wiring.patches import options, planning
+from cocon.wiring.run import PartOfRun, Run
 from cocon.workflow.checks.stored_frames import check_extractions
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Paths, Project
@@ -51,8 +52,8 @@ def _cause_of(reason: Any) -> tuple[str, Collection[str]] | None:
     return None  # an interrupted rerun, which has been named
 
 
-class Reruns:
-    """The repeated jobs of a ``project`` in one run of Snakemake's ``workflow``.
+class Reruns(PartOfRun):
+    """The repeated jobs of a project in a run.
 
     Attributes:
         datasets: the data sets of all jobs that were considered so far, up to date or not.
@@ -60,11 +61,8 @@ class Reruns:
         wants_to_ignore_settings: whether ``--rerun-triggers`` leaves out ``params``.
     """
 
-    def __init__(self, workflow: Any, project: Project, own_name: Callable[[str], str]) -> None:
-        self._own_name = own_name
-        self._workflow = workflow
-        self._project = project
-        self._records = project.records
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
         self._job_functions: dict[object, Callable[[Any], Job]] = {}
         self._prepared_nodes: set[Any] = set()
         self._demanded_nodes: set[Any] = set()
@@ -108,8 +106,8 @@ class Reruns:
         planning.list_changes_by(self._workflow.dag, self.has_changed)
         planning.summarise_by(self._workflow, self.has_changed, self.own_rules)
         # Not the project's paths: to find whose table a variant shares, they would list its videos.
-        paths = Paths(self._project.config)
-        for dataset in self._project.config.datasets:
+        paths = Paths(self._config)
+        for dataset in self._config.datasets:
             if self.is_forced(["index_for_pretraining"], [paths.training_videos(dataset)]):
                 self._project.lists.use_current_roles(dataset)
 
@@ -132,7 +130,7 @@ class Reruns:
         """Return the input that repeats a job, and say why; an empty list if its record is up to date."""
         if not self._workflow.is_main_process:
             return []
-        if job.dataset in self._project.config.datasets:
+        if job.dataset in self._config.datasets:
             self.datasets.add(job.dataset)
         reasons = self._records.reasons(job, touch=self._workflow.touch)
         if reasons:

@@ -50,6 +50,7 @@ from cocon.wiring.replacements import Replacements
 from cocon.wiring.request import Request
 from cocon.wiring.request_table import RequestTable
 from cocon.wiring.reruns import Reruns
+from cocon.wiring.run import Run
 from cocon.wiring.settings import read_settings
 from cocon.wiring.sizes import estimate_of_ablation, estimates
 from cocon.wiring.training_news import TrainingNews
@@ -105,24 +106,23 @@ class Session:
         add_variants(self.config)
         if self.config.variants:
             self.project.paths = SharedPaths(self.project)
-        self.machine = Machine(workflow, self.project, self.own_name)
-        self.downloads = Downloads(workflow, self.project, self.machine, checkpoints, self.own_name)
-        self.reruns = Reruns(workflow, self.project, self.own_name)
-        self.repairs = Repairs(workflow, self.project, self.reruns)
-        self.request = Request(workflow, self.config, self.default_datasets, self.own_name)
-        self._plan = Plan(workflow, self.project, self.request, self.machine, self.downloads, self.own_name)
+        self._run = run = Run(workflow, self.project, self.own_name)
+        self.machine = Machine(run)
+        self.downloads = Downloads(run, self.machine, checkpoints)
+        self.reruns = Reruns(run)
+        self.repairs = Repairs(run, self.reruns)
+        self.request = Request(run, self.default_datasets)
+        self._plan = Plan(run, self.request, self.machine, self.downloads)
         self._locks = RunLocks(Path.cwd())
         self._orphans = Orphans(workflow, self.reruns)
-        self._finished = FinishedResults(workflow, self.project.records, self.reruns, self._orphans)
-        self._metadata = Metadata(workflow, self.project, self.reruns)
-        self._forgotten_settings = ForgottenSettings(workflow, self.project, self.reruns)
-        self._replacements = Replacements(
-            workflow, self.project, self.reruns, self.request, self._forgotten_settings
-        )
-        self._kept_run = KeptRun(workflow, self.project, self.reruns, self.request)
+        self._finished = FinishedResults(run, self.reruns, self._orphans)
+        self._metadata = Metadata(run, self.reruns)
+        self._forgotten_settings = ForgottenSettings(run, self.reruns)
+        self._replacements = Replacements(run, self.reruns, self.request, self._forgotten_settings)
+        self._kept_run = KeptRun(run, self.reruns, self.request)
         follower = code_or(form_named(CLIPS).follower, Follower)
-        self._follower = follower(workflow, self.project, self.reruns, self._locks)
-        self._journal = Journal(workflow, self.project, self.own_name)
+        self._follower = follower(run, self.reruns, self._locks)
+        self._journal = Journal(run)
         self._execution = Execution(workflow, self._orphans, self._journal.note_submission)
         self._process_guard = ExitStack()
         self._earlier_rules = {rule.name for rule in workflow.rules}
@@ -211,7 +211,7 @@ class Session:
         self._replacements.check()
         self._follower.check()
         self.reruns.after_planning()
-        EditedCode(self.workflow, self.project.records, self.reruns).check()
+        EditedCode(self._run, self.reruns).check()
         self._plan.check_settings(self.reruns.datasets)
         self.machine.prepare_conda()
         self._follower.after_planning(is_real_run=self.request.is_real_run)

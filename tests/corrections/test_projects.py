@@ -15,6 +15,7 @@ from cocon.corrections import projects
 from cocon.corrections.correction import Correction
 from cocon.corrections.table import OF_0_20, all_corrections
 from cocon.wiring.metadata import Metadata
+from cocon.wiring.run import Run
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
 from cocon.workflow.records.store import read
@@ -50,7 +51,7 @@ def save(project: Project, dataset: str) -> None:
     """Do what a run does under its lock."""
     workflow = SimpleNamespace(dag=SimpleNamespace(jobs=[]))
     reruns: Any = SimpleNamespace(datasets={dataset}, with_jobs=lambda nodes: [])
-    Metadata(workflow, project, reruns).save_records()
+    Metadata(Run(workflow, project, str), reruns).save_records()
 
 
 def stored(dataset: str) -> dict[str, Any]:

@@ -337,6 +337,7 @@ def test_a_dry_run_counts_the_gpus_that_the_run_will_use(
     machine: Path, monkeypatch: pytest.MonkeyPatch, is_wsl: bool, visible: str, limits: dict, count: int
 ) -> None:
     from cocon.wiring import machine as wiring
+    from cocon.wiring.run import Run
 
     if visible:
         monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
@@ -347,7 +348,7 @@ def test_a_dry_run_counts_the_gpus_that_the_run_will_use(
     monkeypatch.setattr(wiring, "plans_for_cluster", lambda workflow: False)
     workflow = Mock(global_resources=limits, **{"resource_settings.cores": 8})
     workflow.deployment_settings.deployment_method = set()
-    dry_run = wiring.Machine(workflow, Mock(config=Mock(device="auto", container=None)), str)
+    dry_run = wiring.Machine(Run(workflow, Mock(config=Mock(device="auto", container=None)), str))
     dry_run.count_gpus(ask_torch=False)
     assert dry_run.gpus.of_run == count
     assert dry_run.gpus.cores_per_gpu == (8 // count if count else 0)
@@ -358,8 +359,9 @@ def test_an_allocation_has_the_gpus_of_all_its_nodes(
     monkeypatch: pytest.MonkeyPatch, visible: str, count: int
 ) -> None:
     from cocon.wiring.machine import Machine
+    from cocon.wiring.run import Run
 
     monkeypatch.setenv("SLURM_JOB_ID", "7")
     monkeypatch.setenv("SLURM_JOB_NUM_NODES", "3")
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
-    assert Machine(Mock(), Mock(), str).gpus.here == count
+    assert Machine(Run(Mock(), Mock(), str)).gpus.here == count
