@@ -22,9 +22,9 @@ from cocon.registry.views import view_named
 from cocon.text.terminal import printable
 from cocon.wiring.follower import Follower
 from cocon.wiring.reruns import Reruns
+from cocon.wiring.run import Run
 from cocon.workflow.checks.locks import RunLocks
 from cocon.workflow.jobs import Job
-from cocon.workflow.project import Project
 from cocon.workflow.records.lists import errors_named
 from cocon.workflow.records.moved import hand_over_frames
 from cocon.workflow.records.retraining import RetrainingThreshold, forget_pretrained_clips
@@ -34,13 +34,13 @@ from cocon.workflow.stages.pretrained_clips import threshold_of_job
 class OwnFolders(Follower):
     """The changes of a ``project``'s folders in one run of Snakemake's ``workflow``."""
 
-    def __init__(self, workflow: Any, project: Project, reruns: Reruns, locks: RunLocks) -> None:
-        super().__init__(workflow, project, reruns, locks)
-        assert isinstance(project.lists, OwnLists)
-        self._lists = project.lists
+    def __init__(self, run: Run, reruns: Reruns, locks: RunLocks) -> None:
+        super().__init__(run, reruns, locks)
+        assert isinstance(run.project.lists, OwnLists)
+        self._lists = run.project.lists
         self._prepared_nodes: set[Any] = set()
         self._thresholds: dict[tuple[str, ...], RetrainingThreshold | None] = {}
-        project.records.excused_changes = self._changes_below_threshold
+        self._records.excused_changes = self._changes_below_threshold
 
     def _threshold_of(self, job: Job) -> RetrainingThreshold | None:
         """Return a job's threshold as the planning has found it, since the run replaces what it reads."""
