@@ -9,6 +9,7 @@ from typing import Any
 from cocon.config.schema import Config, Dataset
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError
+from cocon.files.checked import read_object
 from cocon.migrations.releases import number
 
 
@@ -35,6 +36,12 @@ class StoredResult:
     def path(self) -> Path:
         """The result's file or folder. A shard in a bucket is not there."""
         return self.config.results / self.dataset / self.name
+
+    def document(self, name: str = "") -> dict[str, Any]:
+        """Return its JSON content, or that of a file in its folder; nothing if that is missing or damaged."""
+        with suppress(OSError, ValueError):
+            return read_object(self.path / name)
+        return {}
 
     def listed_videos(self) -> dict[str, Video]:
         """Return the videos of the last run by id; none if their table is lost."""

@@ -12,7 +12,6 @@ from cocon.datasets.manifest import TEST, TRAIN, VALIDATION
 from cocon.evaluation.training_notes import stored_metadata
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLES, view_named
-from cocon.workflow.records.store import read
 
 #: The metrics or the fine-tuned classifier of one row of a summary.
 _ROW = re.compile(
@@ -108,7 +107,7 @@ def _has_narrow_intervals(result: StoredResult) -> bool:
     """Return whether a table has counted test videos of one group as independent."""
     if result.name in ("summary.json", "paper.json"):
         # The rows tell, since a later release may have written the record. Timelines always had groups.
-        rows = read(result.path).get("rows", [])
+        rows = result.document().get("rows", [])
         ignores_groups = any("groups" not in row and row.get("protocol") != "segmentation" for row in rows)
         ignores_groups = ignores_groups and result.began_before("0.14.0")
     else:
@@ -148,7 +147,7 @@ def _exports_other_encoders(result: StoredResult) -> bool:
     """Return whether an export has encoders of its own data set, in spite of ``pretrain_on``."""
     if not result.name.startswith("export/") or result.config.trained_on(result.dataset) == result.dataset:
         return False
-    return read(result.path / "config.json").get("dataset") == result.dataset
+    return result.document("config.json").get("dataset") == result.dataset
 
 
 CORRECTIONS: tuple[Correction, ...] = (

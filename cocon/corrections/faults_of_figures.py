@@ -14,7 +14,6 @@ from cocon.datasets.manifest import TEST, TRAIN, read_manifest
 from cocon.errors import CoConError
 from cocon.evaluation.audit import read_audit
 from cocon.migrations.evaluations import counts_training_clips
-from cocon.workflow.records.store import read
 from cocon.workflow.stages.seen import keeps_splits_whole
 
 _TABLE = re.compile(r"(summary|paper|ablation_[^/]+)\.json")
@@ -24,7 +23,7 @@ _MEASURE = re.compile(r"(.+/)?evaluation/(.+/)?(relations|neighbours|frame_size)
 
 def _stored_table(result: StoredResult) -> dict[str, Any]:
     """Return the content of a summary or an ablation; nothing for any other result, or a damaged one."""
-    return read(result.path) if _TABLE.fullmatch(result.name) else {}
+    return result.document() if _TABLE.fullmatch(result.name) else {}
 
 
 def _has_seen_splits(result: StoredResult) -> bool:
@@ -58,7 +57,7 @@ def _counts_seen_clips(result: StoredResult) -> bool:
 
 def _counts_seen_time(result: StoredResult) -> bool:
     """Return whether timelines were measured by folds, or on time that had been pretrained on."""
-    if result.name == "events/events.json" and (stored := read(result.path)):
+    if result.name == "events/events.json" and (stored := result.document()):
         return stored.get("held_out") != "test" or bool(stored.get("shared_recordings"))
     return False
 
