@@ -1,12 +1,13 @@
 """The evaluation of timelines in words and tables, for the terminal, the report and the model's card."""
 
+import re
 from collections.abc import Mapping
 from itertools import starmap
 
 from cocon.evaluation.accuracy_table import in_blocks, terminal_width, wrapped
 from cocon.registry.views import view_named
 from cocon.text.terminal import aligned, duration, printable
-from cocon.text.words import counted, listed, natural_key
+from cocon.text.words import counted, listed
 from cocon.timelines.classifier.peaks import NEAR_SECONDS
 from cocon.timelines.evaluation.matching import NEAR_FRAMES, OVERLAPS
 from cocon.timelines.evaluation.metrics import Figures
@@ -113,7 +114,7 @@ def agreement_table(agreement: Agreement, model: Figures | None = None) -> list[
         if model:
             cells.append(_cell(model_f1.get(row.label)))
         rows.append(cells)
-    return [headings, *sorted(rows, key=lambda cells: natural_key(cells[0]))]
+    return [headings, *sorted(rows, key=lambda cells: natural(cells[0]))]
 
 
 def format_agreement(agreement: Agreement, model: Figures | None = None) -> str:
@@ -201,6 +202,11 @@ def strict_f1(figures: Figures) -> float:
     return sum(f1 * count for f1, count in rows) / max(1, sum(count for _, count in rows))
 
 
+def natural(label: str) -> list[tuple[str, int]]:
+    """Return a key by which G2 is sorted before G10, and numbers come first."""
+    return [(text, int(digits or -1)) for text, digits in re.findall(r"([^0-9]*)([0-9]{0,18})", label)]
+
+
 def class_tables(figures: Figures) -> list[list[list[str]]]:
     """Return a table of the classes that last and one of the points, as far as there are any."""
     measures = ["precision", "recall"]
@@ -219,7 +225,7 @@ def class_tables(figures: Figures) -> list[list[list[str]]]:
         ]
     ]
     points = [["points", "events", "found", "count error", "within", *measures, "F1", "time error", alarms]]
-    for row in sorted(figures.classes, key=lambda row: natural_key(row.label)):
+    for row in sorted(figures.classes, key=lambda row: natural(row.label)):
         counts = [printable(row.label), f"{row.events:,}", f"{row.found:,}"]
         usual = [*map(_cell, (row.precision, row.recall, row.f1))]
         errors = [_cell(row.boundary_error, " s"), f"{row.false_alarms_per_hour:.1f}"]

@@ -5,7 +5,6 @@ from collections.abc import Iterable
 from cocon.datasets.chunks import range_id
 from cocon.registry.report_sections import ReportSection
 from cocon.report.inputs import Inputs, Lead, Missing, Values
-from cocon.text.words import natural_key
 from cocon.timelines.classifier.files import EVALUATION
 from cocon.timelines.evaluation import summary
 from cocon.timelines.evaluation.metrics import Figures
@@ -64,7 +63,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "overview": summary.overview(evaluation),
         "sources": summary.sources_in_words(evaluation),
         "baseline": summary.baseline(evaluation),
-        "legend": sorted(enumerate(evaluation.classes), key=lambda pair: natural_key(pair[1])),
+        "legend": sorted(enumerate(evaluation.classes), key=lambda pair: summary.natural(pair[1])),
         "by_class": summary.class_tables(evaluation.delivered.figures),
         **_observers(evaluation.agreement, evaluation.delivered.figures),
         "strict_f1": summary.strict_f1(evaluation.delivered.figures),

@@ -1,11 +1,10 @@
 import numpy as np
 import pytest
 
-from cocon.text.words import natural_key
 from cocon.timelines.classifier.annotated import Annotated, Stretch
 from cocon.timelines.classifier.intervals import are_points
 from cocon.timelines.evaluation.metrics import edit_score, figures_of, frames_in
-from cocon.timelines.evaluation.summary import class_tables, figures_table
+from cocon.timelines.evaluation.summary import class_tables, figures_table, natural
 
 
 def truth(
@@ -72,7 +71,7 @@ def test_unknown_time_does_not_cut_a_found_event_into_right_ones() -> None:
 
 
 def test_classes_are_shown_in_their_natural_order() -> None:
-    assert sorted(["G10", "G2", "G", "G1", "3"], key=natural_key) == ["3", "G", "G1", "G2", "G10"]
+    assert sorted(["G10", "G2", "G", "G1", "3"], key=natural) == ["3", "G", "G1", "G2", "G10"]
 
 
 def test_two_frames_are_those_of_each_recording() -> None:
