@@ -1,6 +1,7 @@
 """Writes commands.md beside this file, from the help of every command. ``make schema`` runs it."""
 
 import argparse
+import re
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,15 +15,20 @@ from cocon.text.help import arguments_of, entry, help_of, subcommands
 _WIDTH = 110
 #: The order of the commands, as in ``cocon --help``. The internal ones have no heading.
 _HEADINGS = (DAILY_USE, STUDIES, DATA_AND_HARDWARE, WORKFLOW_STEPS, "")
-#: An option that so many commands share is explained once.
+#: An argument that so many commands share is explained once.
 _SHARED_BY = 4
+#: A longer list of such arguments is not repeated.
+_LONG_LIST = 10
+#: Matches the examples of a help, with the first as its group. A line that ends in a backslash goes on.
+_EXAMPLES = re.compile(r"^Examples:\n((?:.*\\\n)*.*)(?:\n .*)+", re.M)
 
 _INTRODUCTION = f"""\
 <!-- Written by `make schema` from docs/commands.py and the help of the commands: change it there. -->
 
 # Commands
 
-This page has the `--help` of every command of [`cocon`](#cocon) and [`view-extractors`](#view-extractors).
+This page has the `--help` of every command of [`cocon`](#cocon) and [`view-extractors`](#view-extractors),
+with one example for each step of the workflow.
 
 Results go to standard output, and progress, warnings and errors to standard error. With every command, `-v`
 shows details and the traceback of an error, and `-q` shows only warnings and errors. `--plugin FILE` gives a
@@ -63,25 +69,40 @@ def _with_subcommands(parser: argparse.ArgumentParser) -> list[argparse.Argument
     return [parser, *subcommands(parser).values()]
 
 
-def _options(parser: argparse.ArgumentParser) -> dict[str, str]:
-    """Return the name of each option, by its lines in the help."""
+def _arguments(parser: argparse.ArgumentParser) -> dict[str, object]:
+    """Return the name of each argument, by its lines in the help."""
     actions = (action for group in parser._action_groups for action in arguments_of(group))
-    return {entry(action, _WIDTH): action.option_strings[-1] for action in actions if action.option_strings}
+    return {entry(action, _WIDTH): [action.metavar, *action.option_strings][-1] for action in actions}
 
 
 def _sections(program: argparse.ArgumentParser, *commands: argparse.ArgumentParser) -> Iterator[str]:
-    """Yield the help of a program, the options that its commands share, and the help of each command."""
-    counts = Counter(lines for command in commands for lines in _options(command))
+    """Yield the help of a program, the arguments that its commands share, and the help of each command."""
+    counts = Counter(lines for command in commands for lines in _arguments(command))
     shared = [lines for lines, count in counts.items() if count >= _SHARED_BY]
     yield f"## {program.prog}\n\n{_block(help_of(program, _WIDTH))}"
-    yield "Several commands share these options, and only name them below:\n\n" + _block("\n".join(shared))
+    yield "Several commands share these arguments, and only name them below:\n\n" + _block("\n".join(shared))
+    first_with: dict[str, str] = {}
     for command in commands:
+        heading = f"{'#' * (len(command.prog.split()) + 1)} {command.prog}\n"
+        if subcommands(command):  # its help only repeats theirs
+            yield heading
+            continue
         text = help_of(command, _WIDTH, lambda action: entry(action, _WIDTH) not in shared)
-        names = " ".join(f"`{name}`" for lines, name in _options(command).items() if lines in shared)
-        heading = "#" * (len(command.prog.split()) + 1)
-        yield f"{heading} {command.prog}\n\n{_block(text)}" + (
-            f"\nShared options: {names}\n" if names else ""
-        )
+        if _is_step(command):
+            text = _EXAMPLES.sub(r"Example:\n\1", text)
+        yield f"{heading}\n{_block(text)}"
+        names = [f"`{name}`" for lines, name in _arguments(command).items() if lines in shared]
+        first = first_with.setdefault(" ".join(names), command.prog)
+        if first != command.prog and len(names) > _LONG_LIST:
+            yield f"Shared: as for `{first}`\n"
+        elif names:
+            yield f"Shared: {' '.join(names)}\n"
+
+
+def _is_step(command: argparse.ArgumentParser) -> bool:
+    """Return whether it is mainly the workflow that runs a command."""
+    program, name, *_ = command.prog.split()
+    return program == "cocon" and all_commands()[name].heading in (WORKFLOW_STEPS, "")
 
 
 def _block(text: str) -> str:
