@@ -10,9 +10,9 @@ import os
 import sys
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from pathlib import Path
-from typing import Self, TypeVar
+from typing import TypeVar
 
 from cocon.text.messages import has_bars, report
 from cocon.text.terminal import duration
@@ -32,7 +32,7 @@ _INTERVAL = 30.0
 POSITION = "COCON_POSITION"
 
 
-class Bar:
+class Bar(AbstractContextManager["Bar"]):
     """A line with the share of some work that is done and the time that is left, until it is closed.
 
     It is drawn only on a terminal, and not with ``--quiet``. Otherwise its methods do nothing.
@@ -104,9 +104,6 @@ class Bar:
         if self._tqdm is not None:
             self._tqdm.close()
             self._tqdm = None
-
-    def __enter__(self) -> Self:
-        return self
 
     def __exit__(self, *_: object) -> None:
         self.close()

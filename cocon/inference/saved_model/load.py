@@ -3,10 +3,11 @@
 import logging
 import os
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import Self, TypeVar
+from typing import TypeVar
 
 import numpy as np
 
@@ -82,7 +83,7 @@ def _opened(folder: Path) -> tuple[ModelConfig, list[str], dict[Encodes, Mapping
     return config, corrections, {kind: files.paths(names) for kind, names in onnx_names.items()}, files
 
 
-class Model:
+class Model(AbstractContextManager["Model"]):
     """A verified model. Its networks are loaded at their first use and stay until :meth:`close`.
 
     It remains the same model if a run replaces its folder.
@@ -133,9 +134,6 @@ class Model:
             self.origin,
             corrections,
         )
-
-    def __enter__(self) -> Self:
-        return self
 
     def __exit__(self, *error: object) -> None:
         self.close()

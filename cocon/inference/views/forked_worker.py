@@ -11,7 +11,8 @@ import runpy
 import signal
 import sys
 import threading
-from typing import IO, Self
+from contextlib import AbstractContextManager
+from typing import IO
 
 from cocon.system import CAN_FORK
 
@@ -24,7 +25,7 @@ def may_fork() -> bool:
     return CAN_FORK and "numpy" not in sys.modules and threading.active_count() == 1
 
 
-class ForkedProcess:
+class ForkedProcess(AbstractContextManager["ForkedProcess"]):
     """A fork that runs a module as ``python -m`` would, with what a worker uses of ``subprocess.Popen``.
 
     Args:
@@ -69,9 +70,6 @@ class ForkedProcess:
     def kill(self) -> None:
         """End it at once."""
         self._process.kill()
-
-    def __enter__(self) -> Self:
-        return self
 
     def __exit__(self, *error: object) -> None:
         self.wait()

@@ -244,7 +244,7 @@ def _cell(value: float | None, unit: str = "") -> str:
 
 
 def format_evaluation(evaluation: Evaluation | Unmeasured) -> str:
-    """Return the evaluation as text for the terminal: the tables, the views, and why classes fail."""
+    """Return the evaluation as text for the terminal: the tables, the views, and the observers."""
     views = f"Views: {', '.join(evaluation.delivered.views)}"
     if evaluation.fast:
         views += f"; with --fast: {', '.join(evaluation.fast.views)}"
@@ -257,7 +257,4 @@ def format_evaluation(evaluation: Evaluation | Unmeasured) -> str:
     text = "\n\n".join([title, *(in_blocks(table, width) for table in tables), notes])
     if evaluation.agreement:
         text += f"\n\n{format_agreement(evaluation.agreement, evaluation.delivered.figures)}"
-    failures = [printable(f"{failure.label}: {' '.join(failure.causes)}") for failure in evaluation.failures]
-    if failures:
-        text += f"\n\nWhy some classes are not found well:\n{wrapped(failures, width)}"
     return text
