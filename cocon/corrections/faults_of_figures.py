@@ -1,4 +1,4 @@
-"""The corrections of figures that have counted test videos which the training had seen.
+"""The corrections of audits, and of figures that have counted test videos which the training had seen.
 
 Encoders that have seen test clips, and classifiers that have learned uncorrected predictions, need none.
 Their lists of videos and events are other ones today, which their records show.
@@ -13,7 +13,6 @@ from cocon.corrections.readers_listing import project_of
 from cocon.datasets.manifest import TEST, TRAIN, read_manifest
 from cocon.errors import CoConError
 from cocon.evaluation.audit import read_audit
-from cocon.files.checked import read_object
 from cocon.migrations.evaluations import counts_training_clips
 from cocon.workflow.stages.seen import keeps_splits_whole
 
@@ -24,10 +23,7 @@ _MEASURE = re.compile(r"(.+/)?evaluation/(.+/)?(relations|neighbours|frame_size)
 
 def _stored_table(result: StoredResult) -> dict[str, Any]:
     """Return the content of a summary or an ablation; nothing for any other result, or a damaged one."""
-    if _TABLE.fullmatch(result.name):
-        with suppress(OSError, ValueError):
-            return read_object(result.path)
-    return {}
+    return result.document() if _TABLE.fullmatch(result.name) else {}
 
 
 def _has_seen_splits(result: StoredResult) -> bool:
@@ -61,10 +57,8 @@ def _counts_seen_clips(result: StoredResult) -> bool:
 
 def _counts_seen_time(result: StoredResult) -> bool:
     """Return whether timelines were measured by folds, or on time that had been pretrained on."""
-    if result.name == "events/events.json":
-        with suppress(OSError, ValueError):
-            stored = read_object(result.path)
-            return stored.get("held_out") != "test" or bool(stored.get("shared_recordings"))
+    if result.name == "events/events.json" and (stored := result.document()):
+        return stored.get("held_out") != "test" or bool(stored.get("shared_recordings"))
     return False
 
 
@@ -79,6 +73,14 @@ def _skipped_unlabelled_clips(result: StoredResult) -> bool:
             videos = read_manifest(result.path.with_name("manifest.csv"))
             has_test = any(video.label and TEST in video.splits.values() for video in videos)
             return has_test and any(not video.label and TRAIN in video.splits.values() for video in videos)
+    return False
+
+
+def _doubts_labels(result: StoredResult) -> bool:
+    """Return whether an audit doubts any label. Up to 0.21.0, one did so for a classifier's own mistakes."""
+    if result.name == "audit.json":
+        with suppress(CoConError):
+            return bool(read_audit(result.path).label_issues)
     return False
 
 
@@ -102,5 +104,8 @@ CORRECTIONS = (
         "skipped_unlabelled_clips",
         "it looked for no copies among the unlabelled clips",
         _skipped_unlabelled_clips,
+    ),
+    Correction(
+        "doubted_right_labels", "an earlier release also doubted labels that are right", _doubts_labels
     ),
 )
