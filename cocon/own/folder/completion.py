@@ -3,7 +3,6 @@
 import logging
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from functools import cache
 from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
@@ -17,6 +16,7 @@ from cocon.own.known.file_table import with_last_run
 from cocon.own.split.clips import Clip
 from cocon.own.split.steps import group_clips, in_given_split, split_clips
 from cocon.own.tables.columns import PROJECT, split_number
+from cocon.text.messages import log_once
 from cocon.text.terminal import printable
 from cocon.text.words import listed
 
@@ -116,13 +116,9 @@ def _with_whole_recordings(
             video.splits = {"1": TRAIN}
             pairs.append(f"{video.id} with {learned[video.group]}")
     if pairs:
-        _warn_once(
+        sentence = (
             f"{settings.table}: a test clip is trained on if its copy or its recording is: "
             f"{listed(pairs, 3, quoted=False)}. If they are unrelated, give each a cell in the column 'group'"
         )
+        log_once(log, logging.WARNING, settings.videos.absolute(), printable(sentence))
     return videos
-
-
-@cache  # a run lists its videos several times
-def _warn_once(sentence: str) -> None:
-    log.warning("%s", printable(sentence))

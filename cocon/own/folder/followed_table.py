@@ -57,10 +57,7 @@ def restore_rows(settings: FolderDataset) -> None:
     assert settings.table is not None
     known = read_known_clips(settings.table)
     listed = _cells_by_path(settings).keys()
-    clips = []
-    for clip in known.clips:
-        has_row = not listed.isdisjoint(location.video for location in clip.locations)
-        clips.append(clip if has_row else replace(clip, is_gone=True))
+    clips = (clip if clip.file.video in listed else replace(clip, is_gone=True) for clip in known.clips)
     write_known_clips(settings.table, replace(known, clips=tuple(clips)))
 
 
@@ -73,7 +70,7 @@ class TableUpdate:
         notices: sentences on where the table and the folders contradict each other.
 
     Raises:
-        DatasetError: the table cannot be read, or most clips are missing.
+        DatasetError: the table cannot be read or cannot follow the folders.
     """
 
     def __init__(self, settings: FolderDataset) -> None:

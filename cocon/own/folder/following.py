@@ -6,7 +6,7 @@ It is a merge of three sides: the folders, the table, and the :mod:`known clips
 * A cell follows the folders, unless the user has edited it.
 * A moved clip keeps its split and its group, unless its new folder names others.
 * A new clip gets a row. A deleted clip loses its row, and gets it back if it returns.
-* A layout that is undone gives its clips their labels, groups and held-out splits back.
+* Where it is not clear what an edit means for today's folders, the run stops and asks.
 * :mod:`cocon.own.split.steps` chooses the groups and splits that neither the folders nor the user have.
 
 Nothing is written here, so a dry run sees the same videos as a run.
@@ -19,31 +19,29 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 
-from cocon.config.schema import Columns, Dataset, FolderDataset
+from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.known.recognition import SeenFile, look_at
-from cocon.datasets.label_sets import cell_of, labels_in
+from cocon.datasets.label_sets import labels_in
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
 from cocon.errors import DatasetError
-from cocon.own.folder.class_names import ClassNames, Labelled, renamed_classes
+from cocon.files.videos import lexists
+from cocon.own.folder.class_names import renamed_classes, renamed_in_table
 from cocon.own.folder.folder_table import clips_below, is_split_by_folders
-from cocon.own.folder.known_clips import (
-    KnownClip,
-    KnownClips,
-    PreviousLocation,
-    known_clips_file,
-    read_known_clips,
-)
+from cocon.own.folder.known_clips import KnownClip, KnownClips, known_clips_file, read_known_clips
 from cocon.own.folder.levels import FolderLevels, Place, places_of, role_in_name
 from cocon.own.folder.unlisted import NEARLY_ALL
 from cocon.own.labels.cells import manifest_cells
 from cocon.own.split.clips import Clip, Former
-from cocon.own.split.grouping import joining_files
 from cocon.own.split.steps import group_clips, in_given_split, split_clips
 from cocon.own.tables.columns import Row, split_number
 from cocon.own.tables.group_column import column_of_persons, without_padding
 from cocon.signals.recordings import recording_id
 from cocon.text.decoding import from_windows_1252
 from cocon.text.words import counted, listed, natural_key
+
+
+class MissingClipsError(DatasetError):
+    """So many clips of a table are missing that they are probably only out of reach."""
 
 
 @dataclass(frozen=True)
@@ -73,13 +71,11 @@ class _Clip:
     Attributes:
         file: the file as it is today.
         place: what its folders say today.
-        known: what was known about it when its rows were written.
+        known: what the last run has known about it.
         rows: its row, or one for each of its ranges.
         split: the role that CoCon gives it today, whatever the user makes of that.
         group: likewise its group.
         grouped_by: see :class:`KnownClip`.
-        label_folder: the folder of a class that it was in when its rows got their labels.
-        labels: see :class:`KnownClip`; they begin with the row as it was read.
     """
 
     file: SeenFile
@@ -89,24 +85,11 @@ class _Clip:
     split: str = field(init=False)
     group: str = field(init=False)
     grouped_by: tuple[str, ...] | None = field(init=False)
-    label_folder: str = field(init=False)
-    labels: tuple[tuple[str, str], ...] = field(init=False)
 
     def __post_init__(self) -> None:
         self.split = self.known.split
         self.group = self.known.group
         self.grouped_by = self.known.grouped_by
-        self.label_folder = self.known.place.label
-        as_read = tuple((self.label_folder, cells["label"]) for _, cells in self.rows[:1])
-        is_edited = self.known.labels[:1] != as_read
-        self.labels = as_read if is_edited else self.known.labels
-
-    @property
-    def last_time_here(self) -> PreviousLocation | None:
-        """The record of its last stay in today's folders, if it has just returned to them."""
-        if self.place == self.known.place:
-            return None
-        return next((earlier for earlier in self.known.earlier if earlier.place == self.place), None)
 
     @property
     def roles(self) -> set[str]:
@@ -117,6 +100,11 @@ class _Clip:
     def cells(self) -> dict[str, str]:
         """The cells of its first row."""
         return self.rows[0][1]
+
+    @property
+    def follows_to_other_class(self) -> bool:
+        """Whether it has moved into another class's folder, and its label has not been edited."""
+        return bool(self.rows) and self.cells["label"] == self.known.place.label != self.place.label
 
     def take(self, video: Video, clip: Clip) -> None:
         """Write what CoCon has chosen into the cells that were left to it, given the ``clip`` that it was."""
@@ -151,7 +139,8 @@ def follow_folders(
         path_of: turns a cell of the column ``video`` into the path below the folder.
 
     Raises:
-        DatasetError: most clips are missing, or a link to some of them is broken.
+        MissingClipsError: most clips are missing, or a link to some of them is broken.
+        DatasetError: the table has former paths, or edited labels that no longer fit the folders.
     """
     assert settings.table is not None
     folder = settings.videos
@@ -250,7 +239,6 @@ class _Merge:
         self._folder = settings.videos
         self._table = settings.table
         self._columns = columns
-        self._of_label_sets = settings.columns if settings.is_multi_label else None
         self._has_one_split = "split" in columns and not settings.folds
         self._rows_by_path = rows_by_path
         self._listed = len(rows_by_path)
@@ -262,14 +250,13 @@ class _Merge:
         """Return the clips that have no file, each with its last rows.
 
         Raises:
-            DatasetError: they have probably not been deleted, and are only out of reach.
+            MissingClipsError: they have probably not been deleted, and are only out of reach.
         """
         missing = [clip for clip in lost if not clip.is_gone and clip.file.video in self._rows_by_path]
         self._refuse_unreachable([clip.file.video for clip in missing])
         gone = []
-        for last_known in lost:
-            taken, clip = self._take_rows(last_known)
-            rows = tuple(cells for _, cells in taken)
+        for clip in lost:
+            rows = tuple(cells for _, cells in self._take_rows(clip))
             is_tested = role_in(rows[0]) == TEST if rows else clip.is_tested
             gone.append(replace(clip, is_gone=True, is_tested=is_tested, last_rows=rows or clip.last_rows))
         return gone
@@ -281,26 +268,19 @@ class _Merge:
         )
         if 2 * len(missing) > self._listed:
             fault = f"{len(missing):,} of {self._listed:,} clips are missing, such as {folder / missing[0]}"
-            raise DatasetError(fault, hint)
+            raise MissingClipsError(fault, hint)
         parents = {folder / parent for video in missing for parent in PurePosixPath(video).parents}
         for parent in sorted(parents):
             if parent.is_symlink() and not parent.exists():
-                raise DatasetError(f"{parent} is a link to {os.readlink(parent)}, which is missing", hint)
+                raise MissingClipsError(
+                    f"{parent} is a link to {os.readlink(parent)}, which is missing", hint
+                )
 
-    def _take_rows(self, clip: KnownClip) -> tuple[list[Row], KnownClip]:
-        """Take the rows at a clip's last path, or else at an earlier one that no other clip has had since.
-
-        Returns:
-            The rows, and the clip as it was known when these were written.
-        """
-        taken = []
-        for location in clip.locations:
-            path = location.video
-            is_own = path == clip.file.video and not clip.is_gone
-            is_free = path not in self._former_paths and path not in self._paths
-            if (is_own or is_free) and path in self._rows_by_path:
-                taken.append((self._rows_by_path.pop(path), clip.as_at(location)))
-        return taken[0] if taken else ([], clip)
+    def _take_rows(self, clip: KnownClip) -> list[Row]:
+        """Take the rows at a clip's last path, unless another clip has got that path since it has left."""
+        path = clip.file.video
+        is_taken = clip.is_gone and (path in self._former_paths or path in self._paths)
+        return [] if is_taken else self._rows_by_path.pop(path, [])
 
     def clip_of(self, file: SeenFile, place: Place, known: KnownClip | None) -> _Clip:
         """Return a file with its rows. One that the user has written for a new path comes first."""
@@ -309,7 +289,7 @@ class _Merge:
             cells = rows[0][1] if rows else {}
             as_written = KnownClip(file, place, role_in(cells), cells.get("group", ""), grouped_by=())
             return _Clip(file, place, as_written, rows)
-        former_rows, known = self._take_rows(known)
+        former_rows = self._take_rows(known)
         rows = rows or former_rows
         if known.is_gone and not rows:
             role = TEST if known.is_tested else known.split
@@ -330,27 +310,74 @@ class _Merge:
         """
         known = [clip for clip in clips if clip.file.video in recognised]
         new = {clip.file.video for clip in clips if clip.file.video not in recognised and not clip.rows}
-        classes = {clip.place.label for clip in clips}
-        _undo_merged_classes(known, classes)
-        if self._of_label_sets:
-            _rename_among_several(known, classes, self._of_label_sets)
-        names = ClassNames.of(
-            [_labelled(clip, cells) for clip in known for _, cells in clip.rows[:1]], classes
-        )
+        self._refuse_former_paths([clip for clip in known if not clip.rows])
+        with_rows = [clip for clip in known if clip.rows]
+        moves = ((clip.known.place.label, clip.place.label) for clip in with_rows)
+        renamed = renamed_classes(moves, {clip.place.label for clip in clips})
+        relabelled = renamed_in_table([(clip.known.place.label, clip.cells["label"]) for clip in with_rows])
+        # A folder that gets the name that its rows have is no question.
+        in_doubt = [clip for clip in with_rows if relabelled.get(clip.known.place.label) != clip.place.label]
+        self._refuse_former_classes(in_doubt, renamed)
+        arrived = [clip for clip in clips if clip.file.video in new or clip.follows_to_other_class]
+        self._refuse_second_names(arrived, {renamed.get(name, name): relabelled[name] for name in relabelled})
         for clip in known:
-            self._update_label(clip, names)
+            self._update_label(clip, renamed)
             self._update_split(clip)
         for clip in (clip for clip in clips if clip.file.video in new):
-            cells = self.cells_of(clip.file, names.of_folder(clip.place.label), clip.split, clip.group)
+            cells = self.cells_of(clip.file, clip.place.label, clip.split, clip.group)
             clip.rows = [self._new_row(clip.file, cells)]
         self._choose([clip for clip in clips if clip.rows], new, lacks_scenes=lacks_scenes)
 
-    def _update_label(self, clip: _Clip, names: ClassNames) -> None:
-        former_folder = clip.label_folder
-        has_changed_class = clip.place.label not in (former_folder, names.renamed.get(former_folder))
+    def _refuse_former_paths(self, without_rows: Sequence[_Clip]) -> None:
+        """Refuse rows without a file beside clips without a row, which would lose their labels."""
+        for path, ((where, _), *_) in self._rows_by_path.items():
+            if without_rows and not lexists(self._folder / path):
+                raise DatasetError(
+                    f"{where}: there is no file {path}, and {without_rows[0].file.video} has no row, as if a "
+                    "spreadsheet had been open during a run",
+                    "write today's paths and labels into such rows, or delete them and add --follow-folders",
+                )
+
+    def _refuse_former_classes(self, clips: Sequence[_Clip], renamed: Mapping[str, str]) -> None:
+        """Refuse the edited labels whose meaning is lost since the folders of classes are ``renamed``."""
+        classes = {clip.known.place.label for clip in clips}
+        cell_by_text = {cells["label"]: cells["label"] for clip in clips for _, cells in clip.rows}
+        if self._settings.is_multi_label:
+            cell_by_text = manifest_cells(cell_by_text, self._settings.columns, classes)
+        for clip in clips:
+            folder = clip.known.place.label
+            for where, cells in (row for row in clip.rows if row[1]["label"] != folder):
+                label = cells["label"]
+                gone = renamed.keys() & labels_in(cell_by_text[label])
+                if label in classes and renamed.get(folder) == label:  # it would no longer count as an edit
+                    gone = {folder}
+                for name in sorted(gone):
+                    wanted = folder if name == folder else renamed[name]
+                    raise DatasetError(
+                        f"{where}: you have labelled {cells['video']} '{label}', and the class '{name}' has "
+                        f"moved into the folder '{renamed[name]}'",
+                        f"move it back, or write '{wanted}' in the place of that class in every edited label",
+                    )
+
+    def _refuse_second_names(self, arrived: Sequence[_Clip], relabelled: Mapping[str, str]) -> None:
+        """Refuse to give clips the name of a folder whose other clips the user has ``relabelled``."""
+        for clip in arrived:
+            folder = clip.place.label
+            label = relabelled.get(folder, folder)
+            if label != folder and folder not in labels_in(label):
+                raise DatasetError(
+                    f"{clip.file.video} would get the label '{folder}', but in {self._table} you have "
+                    f"labelled the other clips of that folder '{label}'",
+                    f"rename the folder to {label or '_unlabeled'}, or write the clip's label into the table",
+                )
+
+    def _update_label(self, clip: _Clip, renamed: Mapping[str, str]) -> None:
+        former_folder = clip.known.place.label
+        has_changed_class = clip.place.label not in (former_folder, renamed.get(former_folder))
         for _, cells in clip.rows:
-            cells["label"] = names.of_clip(_labelled(clip, cells))
-            if has_changed_class and cells["label"] != names.of_folder(clip.place.label):
+            if cells["label"] == former_folder:
+                cells["label"] = clip.place.label
+            elif has_changed_class and cells["label"] != clip.place.label:
                 self._notice_edit(clip, "label", cells["label"])
 
     def _update_split(self, clip: _Clip) -> None:
@@ -359,13 +386,6 @@ class _Merge:
         # Its training folder is no news if it only counts since a test folder has been added.
         was_in_training_folder = TRAIN in map(role_in_name, former_folders)
         is_news = role != TRAIN or not was_in_training_folder or clip.known.place.role is not None
-        # It may have come into the test only with the group of a layout that is now undone.
-        has_left_group = clip.known.place.role is None and clip.known.place.group not in (
-            "",
-            clip.place.group,
-        )
-        if role is None and clip.last_time_here and (clip.known.split != TEST or has_left_group):
-            role = clip.last_time_here.split
         if role is None or role == clip.known.place.role or not is_news or not self._has_one_split:
             return
         for _, cells in clip.rows:
@@ -396,7 +416,7 @@ class _Merge:
                 former = former._replace(group="")
             listed_clips.append(self._as_clip(clip, persons, former))
 
-        several = bool(self._of_label_sets)
+        several = self._settings.is_multi_label
         labelled = sum(bool(clip.cells["label"]) for clip in clips)
         if is_split_by_folders(clip.place.role for clip in clips):
             videos = in_given_split(listed_clips)
@@ -409,21 +429,22 @@ class _Merge:
             former_role = clip.split
             clip.take(video, listed_clip)
             if listed_clip.former and {former_role, clip.split} == {TRAIN, TEST}:
-                moved.append(video)
+                moved.append(video.id)
         if moved:
-            self._notice_split(moved, videos)
+            self.notices.append(
+                f"the split of {self._table} follows the groups and the copies, and changes for "
+                f"{counted(len(moved), 'clip')}: {listed(moved, 3)}"
+            )
 
     def _former(self, clip: _Clip, classes: set[str], *, has_test: bool) -> Former:
         """Return a clip as the last run had it, given the folders of today's ``classes``."""
         was_class = not clip.place.group and clip.known.place.group in classes - {""}
-        path = clip.known.file.video
-        group = "" if was_class else clip.group
-        if clip.last_time_here:
-            path = clip.file.video
-            group = clip.last_time_here.group
         has_label = bool(clip.cells["label"]) and bool(has_test or clip.known.place.label)
-        role = None if clip.split == UNUSED and clip.known.place.role == UNUSED else clip.split
-        return Former(self._id(path), group, role, has_label, clip.grouped_by)
+        # The side that it has got together with its whole class would leave that class untested or unlearned.
+        is_open = was_class or (clip.split == UNUSED and clip.known.place.role == UNUSED)
+        group = "" if was_class else clip.group
+        role = None if is_open else clip.split
+        return Former(self._id(clip.known.file.video), group, role, has_label, clip.grouped_by)
 
     def _as_clip(self, clip: _Clip, persons: str, former: Former | None) -> Clip:
         """Return a clip with what the user has written, given the column of ``persons``, if there is one."""
@@ -444,20 +465,6 @@ class _Merge:
     def _id(self, path: str) -> str:
         return recording_id(PurePosixPath(path), self._folder / path)
 
-    def _notice_split(self, moved: Sequence[Video], videos: Sequence[Video]) -> None:
-        """Name the clips that change sides, and the files that tie them to other groups."""
-        groups = {video.group for video in moved}
-        pairs = [
-            f"{a.id} = {b.id}"
-            for a, b in joining_files(self._settings, videos)
-            if a.group != b.group and {a.group, b.group} & groups
-        ]
-        copies = f"; copies or shared files join groups: {listed(pairs, 3, quoted=False)}" if pairs else ""
-        self.notices.append(
-            f"the split of {self._table} follows the groups, and changes for {counted(len(moved), 'clip')}: "
-            f"{listed((video.id for video in moved), 3)}{copies}"
-        )
-
     def cells_of(self, file: SeenFile, label: str, role: str, group: str) -> dict[str, str]:
         """Return a row for the table's columns. In several splits of the user's, a new clip is trained on."""
         values = {"video": file.video, "label": label, "group": group}
@@ -470,49 +477,15 @@ class _Merge:
         return f"{self._table}, the new row of {file.video}", cells
 
 
-def _undo_merged_classes(clips: Sequence[_Clip], classes: Collection[str]) -> None:
-    """Give the rows their former labels where the folders of classes have returned, in place."""
-    returned = {clip.place.label for clip in clips}
-    returned -= {clip.known.place.label for clip in clips if not clip.known.is_gone}
-    names = ClassNames.of([_labelled(clip, cells) for clip in clips for _, cells in clip.rows[:1]], classes)
-    for clip in (clip for clip in clips if len(clip.rows) == 1):
-        _, cells = clip.rows[0]
-        label = names.label_before_merge(_labelled(clip, cells), clip.labels[1:], returned)
-        if label is not None:
-            cells["label"] = label
-            clip.label_folder = clip.place.label
-
-
-def _rename_among_several(clips: Sequence[_Clip], classes: Collection[str], columns: Columns) -> None:
-    """Give a class whose folder has been renamed its new name in the cells with several labels, in place."""
-    renamed = renamed_classes(((clip.label_folder, clip.place.label) for clip in clips), classes)
-    rows = [cells for clip in clips for _, cells in clip.rows] if renamed else []
-    label_sets = manifest_cells((cells["label"] for cells in rows), columns, [*classes, *renamed])
-    for cells in rows:
-        labels = labels_in(label_sets[cells["label"]])
-        if len(labels) > 1 and not renamed.keys().isdisjoint(labels):
-            cells["label"] = cell_of(renamed.get(label, label) for label in labels)
-
-
-def _labelled(clip: _Clip, cells: Mapping[str, str]) -> Labelled:
-    return Labelled(clip.label_folder, clip.place.label, cells["label"])
-
-
 def _remembered(clip: _Clip) -> KnownClip:
     """Return what the next run will know about a file of the folder."""
-    by_path = {location.video: location for location in clip.known.locations}
-    earlier = tuple(location for path, location in by_path.items() if path != clip.file.video)
     role = role_in(clip.cells) if clip.rows else TEST if clip.known.is_tested else UNUSED
-    as_written = [(clip.place.label, cells["label"]) for _, cells in clip.rows[:1]]
-    labels = tuple(dict.fromkeys([*as_written, *clip.labels]))
     return KnownClip(
         clip.file,
         clip.place,
         clip.split,
         clip.group,
         is_tested=role == TEST,
-        earlier=earlier,
         is_left_out=role == UNUSED if clip.rows else clip.known.is_left_out,
-        labels=labels if len(labels) > 1 else (),
         grouped_by=clip.grouped_by,
     )

@@ -7,9 +7,9 @@ differs from that is an edit of the user's. Edits must outlast the results with 
 
 import shutil
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, NamedTuple, Self
+from typing import Literal
 
 from pydantic import TypeAdapter
 
@@ -23,15 +23,6 @@ Cells = dict[str, str]
 """The cells of a row, by column."""
 
 
-class PreviousLocation(NamedTuple):
-    """A path that a clip has had, with the attributes of :class:`KnownClip` that belonged to it."""
-
-    video: str
-    place: Place
-    split: str
-    group: str
-
-
 @dataclass(frozen=True)
 class KnownClip:
     """A clip as the last run has seen it.
@@ -42,12 +33,9 @@ class KnownClip:
         split: the role that CoCon has given it, whatever the user has made of that.
         group: likewise its group.
         is_tested: whether its last row said "test".
-        earlier: where it lay before. A spreadsheet that was open during a run saves these rows again.
         is_gone: whether its file has left the folder.
         last_rows: the rows of a clip that is gone, which it gets back if it returns.
         is_left_out: whether its last row said that it is not used.
-        labels: the folders of classes that it has had since the user's last edit, each with the label in its
-            row, the latest first. They undo a layout that has merged classes.
         grouped_by: see :class:`~cocon.datasets.manifest.Video`; None if no run has noted that.
     """
 
@@ -56,22 +44,10 @@ class KnownClip:
     split: str
     group: str
     is_tested: bool = False
-    earlier: tuple[PreviousLocation, ...] = ()
     is_gone: bool = False
     last_rows: tuple[Cells, ...] = ()
     is_left_out: bool = False
-    labels: tuple[tuple[str, str], ...] = ()
     grouped_by: tuple[str, ...] | None = None
-
-    @property
-    def locations(self) -> tuple[PreviousLocation, ...]:
-        """All paths that it has had, the latest first."""
-        return PreviousLocation(self.file.video, self.place, self.split, self.group), *self.earlier
-
-    def as_at(self, location: PreviousLocation) -> Self:
-        """Return the clip as it was known at one of its paths."""
-        video, place, split, group = location
-        return replace(self, file=replace(self.file, video=video), place=place, split=split, group=group)
 
 
 @dataclass(frozen=True)

@@ -118,7 +118,7 @@ def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedT
     """Return the rows of a table that follows its folders, and what they become today.
 
     Raises:
-        DatasetError: the table cannot be read, or most clips are missing.
+        DatasetError: the table cannot be read or cannot follow the folders.
     """
     assert settings.table is not None
     columns, rows, _ = in_table(settings, settings.table)

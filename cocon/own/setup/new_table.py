@@ -19,7 +19,7 @@ from cocon.files import write_csv
 from cocon.files.videos import video_id
 from cocon.own.folder.folder_table import clips_below, is_split_by_folders
 from cocon.own.folder.followed_table import TableUpdate
-from cocon.own.folder.following import is_followed
+from cocon.own.folder.following import MissingClipsError, is_followed
 from cocon.own.folder.levels import FolderLevels, groups_in_paths, roles_in_paths
 from cocon.own.folder.listing import list_videos
 from cocon.own.partners.observed import with_own_files
@@ -142,6 +142,6 @@ def goes_on_following(settings: Path, new: NewSettings) -> bool:
         return False
     try:
         TableUpdate(section)
-    except DatasetError:
+    except MissingClipsError:
         return False
     return True

@@ -63,15 +63,17 @@ def edit(old: str, new: str) -> None:
     TABLE.write_text(TABLE.read_text().replace(old, new))
 
 
-def test_a_renamed_class_is_renamed_among_several_labels() -> None:
+def test_a_renamed_class_among_several_labels_is_a_question() -> None:
     first_run()
     edit("run/r0.mp4,run", "run/r0.mp4,walk|run")
-    edit("walk/w0.mp4,walk", "walk/w0.mp4,walk;run")
     move("walk", "stroll")
     several = SECTION.model_copy(update={"multi_label": True})
+    with pytest.raises(DatasetError, match=r"r0\.mp4 'walk\|run', and the class 'walk' has moved into"):
+        TableUpdate(several)
+    edit("walk|run", "stroll|run")
     TableUpdate(several).write()
     labels = Counter(video.label for video in list_videos(several))
-    assert labels == {"run;stroll": 2, "run": 7, "stroll": 7}
+    assert labels == {"run;stroll": 1, "run": 7, "stroll": 8}
 
 
 def test_new_tracks_join_the_recording_that_their_names_give() -> None:
@@ -135,7 +137,7 @@ def test_a_moved_clip_takes_the_group_that_its_folder_names_and_its_side() -> No
         f"{label}/{person}/{n}" for label in ("run", "walk") for person in "abcd" for n in "12"
     )
     move("run/d/1.mp4", "walk/a/3.mp4")
-    assert "follows the groups, and changes for 1 clip" in TableUpdate(SECTION).notices[0]
+    assert "follows the groups and the copies, and changes for 1 clip" in TableUpdate(SECTION).notices[0]
     del before["run/d/1"]
     assert run() == before | {"walk/a/3": ("walk", "train", "a")}
     assert not TableUpdate(SECTION).is_needed
@@ -202,27 +204,62 @@ def test_folders_that_were_taken_for_splits_become_classes_and_their_persons_who
     assert not TableUpdate(SECTION).is_needed
 
 
-def test_an_edit_outlasts_a_move_and_takes_the_new_name_of_its_class() -> None:
+def test_an_edit_outlasts_a_move_and_is_asked_about_once_its_class_is_renamed() -> None:
     first_run([*TWO_CLASSES, "sit/s0", "sit/s1"])
     edit("run/r0.mp4,run", "run/r0.mp4,walk")
     move("run/r0.mp4", "sit/r0.mp4")
     assert "sit/r0.mp4 keeps the label 'walk'" in TableUpdate(SECTION).notices[0]
     assert run()["sit/r0"][0] == "walk"
     move("walk", "stroll")
-    assert run()["sit/r0"][0] == "stroll"
+    with pytest.raises(DatasetError, match="the class 'walk' has moved into the folder 'stroll'") as stop:
+        run()
+    assert "write 'stroll' in the place of that class" in stop.value.hint
+    edit("sit/r0.mp4,walk", "sit/r0.mp4,stroll")
+    assert {run()[name][0] for name in ("sit/r0", "stroll/w0")} == {"stroll"}
 
 
-def test_a_class_that_is_renamed_in_the_table_keeps_that_name() -> None:
+@pytest.mark.parametrize("merged", [("run/", "walk/"), ("run/", "all/"), ("walk/", "run/")])
+def test_classes_are_not_merged_over_a_label_that_was_corrected_between_them(merged: tuple[str, str]) -> None:
+    first_run([*TWO_CLASSES, "sit/s0", "sit/s1"])
+    edit("run/r0.mp4,run", "run/r0.mp4,walk")
+    before = run()
+    moves = {f"{name}.mp4": f"{name.replace(*merged)}.mp4" for name in TWO_CLASSES}
+    if "all/" in merged:
+        moves = {old: new.replace("walk/", "all/") for old, new in moves.items()}
+    for old, new in moves.items():
+        move(old, new)
+    with pytest.raises(DatasetError, match=r"you have labelled \w+/r0\.mp4 'walk'"):
+        run()
+    for old, new in moves.items():
+        move(new, old)
+    assert run() == before
+
+
+@pytest.mark.parametrize("is_new", [False, True])
+def test_a_class_that_is_renamed_in_the_table_needs_that_folder_for_further_clips(is_new: bool) -> None:
     first_run()
     edit(".mp4,walk,", ".mp4,Walking,")
-    add("walk/new")
-    move("walk/w0.mp4", "run/w0.mp4")
-    move("run/r0.mp4", "walk/r0.mp4")
-    labels = {name: label for name, (label, _, _) in run().items()}
-    assert [labels[name] for name in ("walk/new", "walk/r0", "run/w0")] == ["Walking", "Walking", "run"]
-    move("walk", "stroll")
-    add("stroll/newer")
     assert {label for label, _, _ in run().values()} == {"Walking", "run"}
+    if is_new:
+        add("walk/late")
+    else:
+        move("run/r0.mp4", "walk/late.mp4")
+    with pytest.raises(DatasetError, match=r"walk/late\.mp4 would get the label 'walk', but") as stop:
+        run()
+    assert "rename the folder to Walking" in stop.value.hint
+    move("walk", "Walking")
+    after = run()
+    assert after["Walking/late"][0] == "Walking"
+    assert {label for label, _, _ in after.values()} == {"Walking", "run"}
+
+
+def test_a_class_that_is_merged_in_the_table_may_be_merged_in_the_folders_too() -> None:
+    first_run([*TWO_CLASSES, "sit/s0", "sit/s1"])
+    edit(".mp4,sit,", ".mp4,walk,")
+    run()
+    for name in ("s0.mp4", "s1.mp4"):
+        move(f"sit/{name}", f"walk/{name}")
+    assert Counter(label for label, _, _ in run().values()) == {"run": 8, "walk": 10}
 
 
 def test_paths_prove_the_encoding_that_excel_has_saved() -> None:
@@ -257,13 +294,20 @@ def test_the_form_and_the_columns_of_a_spreadsheet_stay(note: str, encoding: str
     ]
 
 
-def test_a_spreadsheet_that_was_open_during_a_run_saves_the_former_paths() -> None:
+def test_the_former_paths_of_a_spreadsheet_that_was_open_during_a_run_stop_the_next() -> None:
     first_run()
     former = TABLE.read_text()
     move("walk", "stroll")
     before = run()
-    TABLE.write_text(former.replace("walk/w0.mp4,walk", "walk/w0.mp4,run"))
-    assert run() == before | {"stroll/w0": ("run", *before["stroll/w0"][1:])}
+    TABLE.write_text(former)
+    with pytest.raises(DatasetError, match=r"line 10: there is no file walk/w0\.mp4, and stroll/w0\.mp4 has"):
+        run()
+    assert TABLE.read_text() == former
+    TABLE.write_text(former.replace("walk/w", "stroll/w").replace(",walk,", ",stroll,"))
+    assert [row[:2] for row in run().values()] == [row[:2] for row in before.values()]
+    TABLE.write_text("\n".join(line for line in former.splitlines() if not line.startswith("walk/")))
+    restore_rows(SECTION)
+    assert run() == before
 
 
 def test_a_deleted_row_stays_deleted_and_its_test_clip_is_not_trained_on() -> None:
@@ -377,10 +421,8 @@ def test_a_new_group_takes_at_most_half_of_a_rare_class_into_the_test() -> None:
     assert (after["sit/d/1"][1], after["sit/h/1"][1], after["run/g/1"][1]) == ("test", "train", "test")
 
 
-def test_a_name_from_the_table_outlasts_a_wrong_layout_and_no_class_stays_a_group() -> None:
-    first_run()
-    edit(".mp4,walk,", ".mp4,Walking,")
-    before = run()
+def test_no_class_stays_a_group_once_a_wrong_layout_is_undone() -> None:
+    before = first_run()
     for label in ("run", "walk"):
         move(label, f"day1/{label}")
         add(f"day2/{label}/late")
@@ -389,5 +431,6 @@ def test_a_name_from_the_table_outlasts_a_wrong_layout_and_no_class_stays_a_grou
         move(f"day1/{label}", label)
         move(f"day2/{label}/late.mp4", f"{label}/late.mp4")
     after = run()
-    assert after.items() > before.items()
-    assert after["walk/late"][::2] == ("Walking", "late")
+    assert all(group not in ("run", "walk") for _, _, group in after.values())
+    assert [after[name][0] for name in before] == [label for label, _, _ in before.values()]
+    assert Counter(label for label, split, _ in after.values() if split == "test") == {"run": 2, "walk": 2}

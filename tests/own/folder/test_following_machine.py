@@ -206,7 +206,11 @@ class Week(RuleBasedStateMachine):
         folders = [clip.folder for clip in present]
         for number, clip in enumerate(present):
             self.relocate(clip, folder=layout.format(day=int(number % 4 == 0), folder=clip.folder))
-        TableUpdate(self.section).write()
+        with contextlib.suppress(DatasetError):  # it stops where the corrected label would lose its meaning
+            TableUpdate(self.section).write()
+            for clip in present:  # the split has followed the groups of that layout
+                clip.split = clip.split if clip.is_split_edited else None
+                clip.group = clip.group if (clip.group or "").startswith("person") else None
         for clip, folder in zip(present, folders, strict=True):
             self.relocate(clip, folder=folder)
         self.run()

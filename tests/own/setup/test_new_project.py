@@ -13,7 +13,7 @@ from cocon.config.load import load_config
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
 from cocon.datasets.split_checks import check_labels
-from cocon.errors import AssetError
+from cocon.errors import AssetError, DatasetError
 from cocon.own.setup.new_project import start_project
 from cocon.video import Span
 from tests.datasets.cases import put
@@ -96,6 +96,19 @@ def test_a_second_fit_of_a_folder_keeps_its_test_clips_unless_most_are_gone(tmp_
     for row in before:
         (folder / row["video"]).unlink()
     assert len(started(folder, tmp_path)[0]) == 4
+
+
+def test_a_second_fit_stops_rather_than_write_over_an_edited_label(tmp_path: Path) -> None:
+    folder = tmp_path / "videos"
+    for number in range(8):
+        put(folder / "ab"[number % 2] / f"x{number}y.mp4", str(number))
+    started(folder, tmp_path)
+    table = tmp_path / "fit.csv"
+    table.write_text(table.read_text().replace("a/x0y.mp4,a", "a/x0y.mp4,b"))
+    (folder / "b").rename(folder / "c")
+    with pytest.raises(DatasetError, match="the class 'b' has moved into the folder 'c'"):
+        started(folder, tmp_path)
+    assert "a/x0y.mp4,b" in table.read_text()
 
 
 def test_folders_of_sensor_files_get_a_table_that_follows_them(
