@@ -12,16 +12,14 @@ def list_clips(settings: Dataset) -> Listing:
     if not (settings.observed or isinstance(settings, FolderDataset)):
         return registry.list_clips(settings)
     # These load all readers.
-    from cocon.own.known.refusals import naming_moved_files
     from cocon.own.known.set_aside import set_aside_of
     from cocon.own.partners.paired import list_with_observed_views
     from cocon.own.split.seen import Relatives, keep_out_of_training
 
-    with naming_moved_files(settings):
-        if settings.observed:
-            listing = list_with_observed_views(settings, registry.checked_clips)
-        else:
-            listing = registry.list_clips(settings)
-        if isinstance(settings, FolderDataset):
-            keep_out_of_training(Relatives(settings, listing.videos), listing.videos)
+    if settings.observed:
+        listing = list_with_observed_views(settings, registry.checked_clips)
+    else:
+        listing = registry.list_clips(settings)
+    if isinstance(settings, FolderDataset):
+        keep_out_of_training(Relatives(settings, listing.videos), listing.videos)
     return replace(listing, set_aside=set_aside_of(settings, listing.videos))

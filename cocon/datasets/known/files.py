@@ -58,7 +58,6 @@ class KnownFile:
         first_id: the id that it had when it came.
         use: what its rows said.
         partners: its file in each observed view, by the name of the view.
-        lost_partners: likewise the files that it has had before, and gets back if they return.
         family: the first file of which it is a copy; "" if it has no copies, None if no run has noted that.
     """
 
@@ -67,13 +66,7 @@ class KnownFile:
     first_id: str
     use: Use
     partners: Mapping[str, SeenFile] = field(default_factory=dict)
-    lost_partners: Mapping[str, SeenFile] = field(default_factory=dict)
     family: str | None = None
-
-    @property
-    def last_partners(self) -> dict[str, SeenFile]:
-        """The last file that it has had in each observed view."""
-        return {**self.lost_partners, **self.partners}
 
 
 @dataclass(frozen=True)
@@ -125,9 +118,7 @@ class KnownFiles:
     def partners_in(self, view: str) -> list[SeenFile]:
         """Return the files of an observed view, each once."""
         every = (*self.last, *self.gone)
-        return list(
-            dict.fromkeys(known.last_partners[view] for known in every if view in known.last_partners)
-        )
+        return list(dict.fromkeys(known.partners[view] for known in every if view in known.partners))
 
 
 _FORMAT = TypeAdapter(KnownFiles)

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
 
@@ -55,19 +55,12 @@ class Comparison:
             files = former.look_at(settings.videos, rows_by_path)
         recognised = former.among(files)
         partners = _partners(settings, listing, former, rows_by_path)
-        paired = {file.content for by_view in partners.values() for file in by_view.values()}
         present = []
         for file in files:
             rows = rows_by_path[file.video]
-            now = KnownFile(file, whole_id(rows[0]), whole_id(rows[0]), Use.of(rows), partners[file.video])
-            if then := recognised.get(file.video):
-                lost = {
-                    view: partner
-                    for view, partner in then.last_partners.items()
-                    if view not in now.partners and partner.content and partner.content not in paired
-                }
-                now = replace(now, first_id=then.first_id, lost_partners=lost)
-            present.append(now)
+            name = whole_id(rows[0])
+            first_id = recognised[file.video].first_id if file.video in recognised else name
+            present.append(KnownFile(file, name, first_id, Use.of(rows), partners[file.video]))
 
         last_files = {known.file for known in former.last}
         stayed = {path: known for path, known in recognised.items() if known.file in last_files}

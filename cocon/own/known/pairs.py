@@ -29,7 +29,7 @@ def known_pairs(
     positions = recognise(look_at(folder, by_name, former), former)
     today = {former[position]: by_name[name] for name, position in positions.items()}
     return {
-        path: today[video.last_partners[view]]
+        path: today[video.partners[view]]
         for path, video in known.at(settings.videos, videos).items()
-        if video.last_partners.get(view) in today
+        if video.partners.get(view) in today
     }

@@ -3,23 +3,20 @@
 A user's table is never written to, so the messages say what to write there.
 """
 
-import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
-from pathlib import PurePosixPath
+from collections.abc import Mapping
 
-from cocon.config.schema import Dataset, FolderDataset
+from cocon.config.schema import FolderDataset
 from cocon.datasets.known.files import KnownFile, KnownFiles, path_from
-from cocon.datasets.known.ledger import knows_its_files, read_known_files
 from cocon.datasets.manifest import TRAIN
 from cocon.errors import DatasetError
 from cocon.own.folder.folder_table import clips_below
 from cocon.own.folder.following import is_followed
 from cocon.own.known.comparison import Comparison
-from cocon.signals.finding import recording_name, signal_files
+from cocon.signals.finding import signal_files
 from cocon.text.words import counted, listed
 
+_WRITE_NAMES = "write each new name into your table, which CoCon never changes, or undo the renaming"
 _IF_MEANT = "add `--forcerun index` once"
 
 
@@ -31,32 +28,8 @@ def refuse_former_names(comparison: Comparison) -> None:
     moves = _moves(settings, comparison.former) if comparison.missing else {}
     if outdated := {path: moves[path] for path in comparison.missing if path in moves}:
         where = comparison.missing[next(iter(outdated))] or settings.table
-        raise DatasetError(f"{where}: {_in_words(outdated)}", _hint(outdated))
+        raise DatasetError(f"{where}: {_in_words(outdated)}", _WRITE_NAMES)
     _refuse_unlisted_held_out(comparison)
-
-
-@contextmanager
-def naming_moved_files(settings: Dataset) -> Iterator[None]:
-    """If the error of a listing speaks of files that have moved, raise one that adds their new names."""
-    try:
-        yield
-    except DatasetError as error:
-        _name_moved_files(error, settings)
-        raise
-
-
-def _name_moved_files(error: DatasetError, settings: Dataset) -> None:
-    if not knows_its_files(settings) or is_followed(settings):
-        return
-    named = {}
-    with suppress(DatasetError, OSError):
-        for old, new in _moves(settings, read_known_files(settings)).items():
-            name = re.escape(recording_name(PurePosixPath(old)))
-            is_named = re.search(rf"['/\\]{name}['.]", error.message)
-            if is_named and str(settings.videos / new) not in error.message:
-                named[old] = new
-    if named:
-        raise DatasetError(f"{error.message}; {_in_words(named)}", _hint(named)) from error
 
 
 def refuse_likely_mistakes(comparison: Comparison) -> None:
@@ -76,8 +49,6 @@ def refuse_likely_mistakes(comparison: Comparison) -> None:
 def _moves(settings: FolderDataset, known: KnownFiles) -> dict[str, str]:
     """Return the new path of each known file that lies elsewhere in the folder, by its former path."""
     folder = settings.videos
-    if not known.last:
-        return {}
     if settings.in_place_of_videos:
         paths = [path_from(folder, file) for file in signal_files(folder)]
     else:
@@ -92,11 +63,6 @@ def _in_words(moves: Mapping[str, str]) -> str:
         return phrases[0]
     # All are named, since the user has to write each into the table.
     return "\n    ".join([f"{counted(len(phrases), 'file')} have new names:", *phrases])
-
-
-def _hint(moves: Mapping[str, str]) -> str:
-    names = "name" if len(moves) == 1 else "names"
-    return f"write the new {names} into your table, which CoCon never changes, or undo the renaming"
 
 
 def _refuse_unlisted_held_out(comparison: Comparison) -> None:
@@ -134,7 +100,7 @@ def _refuse_exchanged_rows(comparison: Comparison) -> None:
     if moves:
         raise DatasetError(
             f"{settings.table} would give files the labels or splits of others, since {_in_words(moves)}",
-            f"{_hint(moves)}; if the rows are right as they are, {_IF_MEANT}",
+            f"{_WRITE_NAMES}; if the rows are right as they are, {_IF_MEANT}",
         )
 
 

@@ -49,9 +49,6 @@ def changes_since_last_run(comparison: Comparison) -> list[str]:
     changes = list(_of_files(pairs, renamed))
     if comparison.knows_former_rows:
         changes += _of_rows(pairs, renamed)
-    for name, view in settings.observed.items():
-        if view.files and comparison.former.partners_in(name):
-            changes += _of_paired_files(pairs, name)
     return phrases + [f"{counted(len(ids), noun)} {change}: {named(ids)}" for change, ids in changes if ids]
 
 
@@ -84,20 +81,3 @@ def _of_rows(pairs: Sequence[Pair], renamed: Mapping[str, str]) -> Iterator[_Cha
     yield "with different events", [now.id for then, now in pairs if then.use.times != now.use.times]
     regrouped = [now.id for then, now in pairs if now.use.group not in (then.use.group, now.id)]
     yield "with a different group", regrouped
-
-
-def _of_paired_files(pairs: Sequence[Pair], view: str) -> Iterator[_Change]:
-    files = [(now.id, then.partners.get(view), now.partners.get(view)) for then, now in pairs]
-    yield f"with a first file of {view}", [name for name, then, now in files if now and not then]
-    yield f"whose file of {view} is gone", [name for name, then, now in files if then and not now]
-    replaced = []
-    moved = []
-    for name, then, now in files:
-        if not then or not now or not then.content:
-            continue
-        if then.content != now.content:
-            replaced.append(name)
-        elif then.video != now.video:
-            moved.append(f"{then.video} to {now.video}")
-    yield f"whose file of {view} was moved or renamed", moved
-    yield f"with new content in {view}", replaced

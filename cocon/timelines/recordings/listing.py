@@ -20,7 +20,6 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.ranges import by_file, overlapping
 from cocon.datasets.splits import pretraining_videos
 from cocon.errors import CoConError, DatasetError
-from cocon.own.known.refusals import naming_moved_files
 from cocon.own.partners.cameras import second_chunks
 from cocon.own.partners.observed import observed_files, with_own_files
 from cocon.own.split.clips import Clip
@@ -148,11 +147,6 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     Raises:
         DatasetError: the folder or the table is missing or has a fault, with its line.
     """
-    with naming_moved_files(settings):
-        return _list_recordings(settings)
-
-
-def _list_recordings(settings: FolderDataset) -> Untrimmed:
     with with_own_files(settings):
         table = read_table(settings, needs_event=True)
         recordings = recordings_of(settings, table.rows)

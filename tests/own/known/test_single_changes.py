@@ -46,8 +46,6 @@ def test_the_changes_of_recordings_count_files(tmp_path: Path) -> None:
         "1 recording moved or renamed: run/0 to run/anna",
         "1 recording with a different split: run/3 (test)",
         "1 recording with different events: run/4",
-        "1 recording whose file of imu was moved or renamed: run/1.csv to run/wrist.csv",
-        "1 recording whose file of side is gone: run/2",
     ]
 
 
@@ -74,18 +72,18 @@ def test_files_that_swap_their_names_need_their_rows_and_partners_swapped(tmp_pa
     refuse_likely_mistakes(compared(user))
 
 
-def test_the_table_of_a_sensor_without_videos_is_told_the_new_name(tmp_path: Path) -> None:
+def test_the_table_of_a_sensor_without_videos_must_not_keep_a_former_name(tmp_path: Path) -> None:
     user = SmallProject(tmp_path, RECORDINGS, videos=str(tmp_path / "imu"), observed={"imu": {"rate": 10}})
     user.takes[0].names["videos"] = "run/first"
     user.rename(user.takes[0], "run/first", "imu")
     user.write_table()
     user.run()
     user.rename(user.takes[0], "run/checked", "imu")
-    with pytest.raises(CoConError, match=r"run/first\.csv is now run/checked\.csv"):
+    with pytest.raises(CoConError, match=r"names 1 recording without a file in .*'run/first"):
         user.run()
 
 
-def test_a_class_must_not_lose_a_view_and_gets_it_back_under_a_former_name(tmp_path: Path) -> None:
+def test_a_class_must_not_lose_a_view_and_gets_it_back_under_the_names_of_its_videos(tmp_path: Path) -> None:
     user = SmallProject(tmp_path, FOLDERS)
     (tmp_path / "videos/run").rename(tmp_path / "videos/jog")
     (tmp_path / "imu/run").rename(tmp_path / "away")
@@ -94,7 +92,9 @@ def test_a_class_must_not_lose_a_view_and_gets_it_back_under_a_former_name(tmp_p
     user.run()
     refuse_likely_mistakes(compared(user))
     (tmp_path / "away").rename(tmp_path / "imu/run")
-    assert user.run().observed["imu"].files["jog/2"].path == tmp_path / "imu/run/2.csv"
+    assert "jog/2" not in user.run().observed["imu"].files
+    (tmp_path / "imu/run").rename(tmp_path / "imu/jog")
+    assert user.run().observed["imu"].files["jog/2"].path == tmp_path / "imu/jog/2.csv"
 
 
 def test_a_wrong_pair_is_corrected_by_renaming(tmp_path: Path) -> None:
