@@ -79,13 +79,13 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     said = run()
     assert "The encoders are pretrained again" in said
     assert classes() == ["a", "c", "d"]
-    assert "The previous run had 2 classes, so its accuracy is not comparable." in said
+    assert re.search(r"The previous run had [\d.]+ % on \d+ test clips of 2 classes\.", said)
 
     table.write_text(table.read_text().replace(f"{learned}.mp4,a,train", f"{learned}.mp4,a,validation"))
     Path("validation.yaml").write_text("datasets: {videos: {evaluate_on: validation}}")
     said = run("--configfile", "validation.yaml")
     assert f"The encoders are pretrained again: they have seen '{learned}'" in said
-    assert "The previous run had" not in said, "that was a test accuracy"
+    assert re.search(r"The previous run had [\d.]+ % on \d+ test clips of 3 classes", said)
     for text in (said, (RESULTS / "model/README.md").read_text(), (RESULTS / "report.html").read_text()):
         assert "means your validation videos" in text
 
@@ -180,4 +180,4 @@ def test_an_earlier_project_follows_its_folders_when_asked(
         name.replace("squat", "crouch"): roles for name, roles in before.items() if name != "squat/1"
     }
     assert yaml.safe_load(Path("clips.yaml").read_text())["datasets"]["clips"]["follow_folders"]
-    assert json.loads(Path("results/clips/last_accuracy.json").read_text())["tested"] == 2
+    assert "on 2 test clips" in json.loads(Path("results/clips/last_accuracy.json").read_text())["headline"]
