@@ -29,7 +29,7 @@ from cocon.datasets.manifest import (
     videos_of,
     write_manifest,
 )
-from cocon.datasets.ranges import by_file, check_ends
+from cocon.datasets.ranges import check_ends
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
 from cocon.files import add_byte_order_mark, file_lock, full_disk_named, sha256_of
@@ -78,9 +78,6 @@ def check(
     write_manifest(output, videos, facts)
     add_byte_order_mark(output)
     say("\n".join(count_table(videos, facts, evaluated_splits(settings, videos), settings.is_multi_label)))
-    if ranges := [video for video in videos if video.span]:
-        files = len(by_file(ranges))
-        say(f"{len(ranges):,} of these videos are ranges of {files:,} recording{'s' if files > 1 else ''}")
     copies = list(_copied_tests(settings, videos)) if decode and settings.own else []
     second_files = [file for files in listing.second_videos.values() for file in files.values()]
     findings = [*find(settings, videos, facts, min_frames, fps, copies, second_files), *of_observed]

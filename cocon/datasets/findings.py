@@ -4,7 +4,6 @@ import contextlib
 import logging
 import math
 import os
-import unicodedata
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -24,7 +23,7 @@ from cocon.datasets.published import archive_folder
 from cocon.datasets.ranges import check_ends, overlapping
 from cocon.datasets.registry import is_part, source
 from cocon.datasets.split_checks import check_labels, divided_groups, untested_classes
-from cocon.datasets.splits import evaluated_splits, pretraining_splits, pretraining_videos
+from cocon.datasets.splits import evaluated_splits
 from cocon.datasets.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.files.videos import exists, is_elsewhere, left_out_in_words, videos_below
@@ -161,10 +160,7 @@ def find(
     yield from _spelling_faults(_labels_of(settings, videos))
     yield from _table_notes(settings, videos)
     if settings.own:
-        yield from _pretraining_faults(settings, videos)
         yield from _divided_groups(settings, videos)
-    if getattr(settings, "folds", None):
-        yield from _untested_classes(settings, videos)
     yield from _unusable_files(videos, facts, official.may_lack)
     duplicates = _groups_with_same_key(videos, lambda video: facts[video.id].checksum) or _same_files(videos)
     yield from _leaks(duplicates)
@@ -280,18 +276,8 @@ def _labels_of(settings: Any, videos: Sequence[Video]) -> list[str]:
 
 
 def _spelling_faults(given: Sequence[str]) -> Iterator[Finding]:
-    """Report labels that look like spellings of one class, or like text in the wrong encoding."""
+    """Report labels that look like spellings of one class."""
     labels = sorted(set(given))
-    for label in labels:
-        if label.isascii():
-            continue
-        with contextlib.suppress(UnicodeError):
-            meant = label.encode("cp1252").decode()
-            yield Finding(
-                f"the label '{label}' was '{meant}' before it was read with the wrong encoding", serious=False
-            )
-        if "\N{REPLACEMENT CHARACTER}" in label:
-            yield Finding(f"the label '{label}' has lost letters through a wrong encoding", serious=False)
     if several := [" = ".join(map(repr, group)) for group in _groups_with_same_key(labels, look_alike)]:
         yield Finding(f"these classes may be different spellings of one class: {named(several)}")
 
@@ -300,17 +286,6 @@ def _table_notes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Report unread columns of a user's table, and labels that may stand for no class or for several."""
     for sentence in source(settings.kind).notes(settings, videos):
         yield Finding(sentence, serious=False)
-
-
-def _pretraining_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
-    """Report it if ``pretrain_split`` leaves no videos to pretrain on."""
-    if settings.pretrain_on:
-        return
-    for split in pretraining_splits(settings, videos):
-        try:
-            pretraining_videos(videos, split)
-        except DatasetError as error:
-            yield Finding(f"pretrain_split: {error.message}; {error.hint}")
 
 
 def _divided_groups(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
@@ -325,21 +300,6 @@ def _divided_groups(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]
                 f"{examples}",
                 serious=False,
             )
-
-
-def _untested_classes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
-    """Report folds that test only some classes, since their accuracies cannot be compared."""
-    if settings.is_multi_label:  # its folds are scored together
-        return
-    labels = {video.label for video in videos if TEST in video.splits.values()}
-    lacking = []
-    for split in evaluated_splits(settings, videos):
-        tested = {video.label for video in videos if video.splits.get(split) == TEST}
-        if len(tested) < len(labels):
-            lacking.append(f"{split} ({len(tested)} of {len(labels)})")
-    if lacking:
-        count = f"{len(lacking):,} fold{'s do' if len(lacking) > 1 else ' does'}"
-        yield Finding(f"{count} not test every class: {named(lacking)}", serious=False)
 
 
 def _unusable_files(
@@ -447,10 +407,8 @@ def _several_names(duplicates: Sequence[Sequence[Video]], multi_label: bool) -> 
 
 
 def _stray_files(videos: Sequence[Video], folder: Path, settings: Any) -> Iterator[Finding]:
-    """Report files in the folder of another class, and files that no list names."""
+    """Report the files that no list names."""
     unused_names = _files_of_other_classes(settings)
-    by_name = grouped(videos, lambda video: video.path.name)
-    labels = set(map(_normalised_label, _labels_of(settings, videos)))
     real_path = cache(os.path.realpath)
 
     def real_location(path: Path | str) -> tuple[str, str]:
@@ -462,33 +420,15 @@ def _stray_files(videos: Sequence[Video], folder: Path, settings: Any) -> Iterat
         if "#" in name:  # a region, or a recording of several files
             listed.update(real_location(file) for file in Footage.of(Path(parent, name)).files)
     left_out: list[Path] = []
-    misplaced = []
-    unlisted = []
     paths = videos_below(folder, left_out=left_out) if folder.is_dir() else ()
-    for path in paths:
-        folder_label = _normalised_label(path.parent.name)
-        owners = by_name.get(path.name, [])
-        is_listed = real_location(path) in listed
-        # An unlisted file is not misplaced if the listed video of that name is where it belongs.
-        is_owned = (
-            len(owners) == 1 and not owners[0].span and (is_listed or not os.path.lexists(owners[0].location))
-        )
-        own_labels = map(_normalised_label, _labels_of(settings, owners))
-        if is_owned and folder_label in labels and folder_label not in own_labels:
-            misplaced.append(f"{path} belongs to {owners[0].label}")
-        elif not is_listed and path.name not in unused_names:
-            unlisted.append(str(path))
+    unlisted = [
+        str(path) for path in paths if real_location(path) not in listed and path.name not in unused_names
+    ]
     listed.update(real_location(folder / name) for name in LAYOUTS)
     if line := left_out_in_words([path for path in left_out if real_location(path) not in listed]):
         yield Finding(line, serious=False)
-    if misplaced:
-        yield Finding(f"{len(misplaced):,} in the folder of another class: {named(sorted(misplaced))}")
     if unlisted:
         yield Finding(f"{len(unlisted):,} files are in no list: {named(sorted(unlisted))}", serious=False)
-
-
-def _normalised_label(label: str) -> str:
-    return unicodedata.normalize("NFC", label).replace(" ", "_").lower()
 
 
 def _videos_have(videos: Sequence[object]) -> str:

@@ -106,7 +106,7 @@ def copy_to(other: str) -> Callable[[Path], object]:
         (copy_to("v/walk/b.mp4"), 0, "note   the same content has several names: walk/a = walk/b"),
         (copy_to("v/run/d.mp4"), 2, "some of them under two labels: run/d = walk/a"),
         (lambda path: write_video(path, 7, 9), 0, "note   1 video has fewer than 8 frames: walk/a (7)"),
-        (lambda path: path.rename("v/run/a.mp4"), 2, "folder of another class: v/run/a.mp4 belongs to walk"),
+        (lambda path: path.rename("v/run/a.mp4"), 2, "note   1 files are in no list: v/run/a.mp4"),
         (lambda path: put(path.with_stem("z")), 0, "note   1 files are in no list: v/walk/z.mp4"),
     ],
 )
@@ -137,7 +137,7 @@ def test_each_fault_has_its_sentence(check: Check, harm: Callable, status: int, 
         ),
         (TABLE.replace(",run", ",Kämpfen"), 2, "line 5: the label 'Kämpfen' is not written in UTF-8"),
         (TABLE.replace("c.mp4", "c.avi"), 2, "v/walk/c.avi (there is c.mp4)"),
-        (TABLE.replace("walk/c", "v/walk/c"), 2, "v/v/walk/c.mp4 (there is v/walk/c.mp4)"),
+        (TABLE.replace("walk/c", "v/walk/c"), 2, "1 video has no file: v/v/walk/c.mp4"),
         (TABLE + "run/ÿ.mp4,run,train", 2, r"v/run/\xff.mp4"),  # no UTF-8
     ],
 )
@@ -212,14 +212,13 @@ def test_videos_with_absolute_paths_are_listed(folder: Path, check: Check) -> No
     assert "note   1 files are in no list: v/walk/z.mp4" in check("--no-decode")
 
 
-def test_an_unlisted_file_may_have_the_name_of_a_listed_one(check: Check) -> None:
-    """It belongs to another class only where that one's own file is missing."""
-    write_video(Path("v/run/a.mp4"), 10, 9)
-    output = check("--no-decode")
+def test_a_file_in_the_folder_of_another_class_is_unlisted_unless_its_row_names_it(check: Check) -> None:
+    Path("v/walk/a.mp4").rename("v/run/a.mp4")
+    output = check("--no-decode", status=2)
+    assert "fault  1 video has no file: v/walk/a.mp4" in output
     assert "note   1 files are in no list: v/run/a.mp4" in output
-    assert "belongs to" not in output
-    Path("v/walk/a.mp4").unlink()
-    assert "1 in the folder of another class: v/run/a.mp4 belongs to walk" in check("--no-decode", status=2)
+    write_table(TABLE.replace("walk/a.mp4", "run/a.mp4"))
+    assert "v/run/a.mp4" not in check("--no-decode"), "a corrected label is no fault"
 
 
 def test_a_second_check_reads_only_what_changed(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -278,13 +277,6 @@ def test_groups_in_train_and_test_of_a_split_are_named(check: Check) -> None:
     assert counts == [["5", "3", "2", "3", "2"]]
 
 
-def test_what_cannot_be_pretrained_on_is_named(check: Check) -> None:
-    rows = ["walk/a.mp4,walk,train,test", "walk/b.mp4,walk,test,train", "run/d.mp4,run,train,test"]
-    write_table("video,label,split_1,split_2", *rows, "run/e.mp4,run,test,train")
-    configure("table.csv", "table.csv, pretrain_split: common")
-    assert "pretrain_split: no video is a training video in every split" in check("--no-decode", status=2)
-
-
 def test_folds_are_listed_with_the_groups_that_they_test(check: Check) -> None:
     rows = ["walk/a.mp4,walk,p1", "walk/b.mp4,walk,p2", "walk/c.mp4,walk,p3", "run/d.mp4,run,p3"]
     write_table("video,label,group", *rows, "run/e.mp4,run,p4")
@@ -293,7 +285,6 @@ def test_folds_are_listed_with_the_groups_that_they_test(check: Check) -> None:
     lines = [line.split() for line in output]
     assert ["3", "3", "2", "p3"] in lines
     assert ["4", "4", "1", "p4"] in lines
-    assert "note   3 folds do not test every class: 1 (1 of 2), 2 (1 of 2), 4 (1 of 2)" in output
     write_table("video,label,group", *rows)
     assert "fold '3' tests all videos of the class 'run' (1)" in check("--no-decode", status=2)
 
@@ -317,7 +308,6 @@ def test_ranges_are_checked_one_by_one(folder: Path, check: Check) -> None:
     table = "video,label,split,start,end\nlong.mp4,walk,train,0,0.8\nlong.mp4,walk,test,{},2\n"
     put(folder / "table.csv", table.format(1))
     said = check()
-    assert "2 of these videos are ranges of 1 recording\n" in said
     assert "1 recording has ranges in train and test (long.mp4)" in said
     assert {name: row["frames"] for name, row in rows().items()} == {
         "long@0.000-0.800": "20",
