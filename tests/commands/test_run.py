@@ -99,7 +99,7 @@ def test_a_folder_that_is_evaluated_on_validation_videos(clips: Path) -> None:
 @pytest.mark.parametrize("gpus", [0, 1])
 @pytest.mark.parametrize("count", [4, 100])
 @pytest.mark.thorough
-def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
+def test_published_models_use_a_gpu(
     clips: Path, count: int, gpus: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     found = Survey((Card(0, "A", 1, "8.6"),) * gpus)
@@ -107,10 +107,7 @@ def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
     put(clips, [f"{label}/v{i}.mp4" for label in ("walking", "running") for i in range(count)])
     described(clips)
     settings = Path("my_clips.yaml")
-    *others, last = settings.read_text().splitlines()
-    settings.write_text("\n".join([*others, last.replace("# ", "")]))
     recipe = load_config(CONFIG, settings).recipes["small"]
-    assert recipe.pretraining.stage2.learning_rate == 0.003
     assert recipe.extraction.published.precision == ["auto", "float16"][gpus]
     assert ("vjepa2" in load_config(CONFIG, settings).datasets["my_clips"].published_models) == bool(gpus)
     assert ("--published-models xclip,mobilenet,vjepa2 adds it" in capsys.readouterr().out) != bool(gpus)
@@ -167,13 +164,12 @@ def test_a_folder_may_have_the_name_of_a_data_set(clips: Path) -> None:
     assert described(Path("demo")) == (["eval_demo_videos", "model_demo_videos"], [Path("demo_videos.yaml")])
 
 
-def test_a_link_gives_its_own_name_unless_its_target_has_a_project(clips: Path) -> None:
+def test_a_link_gives_its_own_name_unless_its_folder_has_a_project(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     for link in ("mice", "rats"):
         Path(link).symlink_to(clips)
-    assert described(Path("mice"))[1] == [Path("mice.yaml")]
-    described(clips)
-    assert described(Path("rats"))[1] == [Path("my_clips.yaml")]
+    for folder in (Path("mice"), clips, Path("rats")):
+        assert described(folder)[1] == [Path("mice.yaml")]
 
 
 def test_another_table_changes_one_value_of_the_settings(clips: Path) -> None:

@@ -200,30 +200,13 @@ def stored_settings(target: str) -> Path:
 
 
 def _name_of(folder: Path, config: Config) -> str:
-    """Return the name of a folder's data set. A link gives its own name, unless its target was run."""
-    name = _valid_name(os.path.abspath(folder), config)
-    target_name = _valid_name(os.path.realpath(folder), config)
-    if not Path(f"{name}.yaml").exists() and _was_begun(target_name, folder, config):
-        return target_name
-    return name
-
-
-def _valid_name(path: str, config: Config) -> str:
-    """Return the last part of a path as a name that no configured data set, such as demo, has."""
-    name = _as_name(path)
+    """Return the name of a folder as one that no configured data set, such as demo, has."""
+    name = _as_name(os.path.abspath(folder))
     return f"{name}_videos" if name in config.listed_datasets else name
 
 
 def _as_name(path: str) -> str:
     return re.sub(r"[^A-Za-z0-9]+", "_", os.path.basename(path)).strip("_") or "videos"
-
-
-def _was_begun(name: str, folder: Path, config: Config) -> bool:
-    """Return whether the settings of this name are for the folder, or were deleted and left results."""
-    if not (settings := Path(f"{name}.yaml")).exists():
-        return (config.results / name).exists()
-    videos = folder_in(settings)
-    return videos is not None and videos.resolve() == folder.resolve()
 
 
 def chosen_keys(config: Config, name: str, choices: Choices) -> dict[str, Any]:

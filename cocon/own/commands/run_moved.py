@@ -37,7 +37,7 @@ def project_of(folder: Path, usual_name: str, results: Path) -> str | None:
     """
     folders = dict(_projects(usual_name))
     for name, former in folders.items():
-        if os.path.abspath(former) == os.path.abspath(folder):
+        if former.resolve() == folder.resolve():
             return name
     for name, former in folders.items():
         if not _is_gone(former):

@@ -1,4 +1,4 @@
-"""Says how the files of observed views were paired with the clips and aligned, and what may be wrong."""
+"""Says how the files of observed views were paired with the clips, and what may be wrong."""
 
 import math
 import statistics
@@ -13,7 +13,7 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.datasets.stretching import last_alike
 from cocon.files.videos import videos_below
-from cocon.own.partners.cameras import second_clip, video_files
+from cocon.own.partners.cameras import video_files
 from cocon.own.partners.observed import home_of
 from cocon.own.partners.offsets import Offsets
 from cocon.own.partners.placing import ClipFile
@@ -56,7 +56,6 @@ def describe_pairing(name: str, settings: Dataset, listing: Listing) -> Iterator
     example = _below(home_of(settings), first.path)
     yield f"  paired by name, as {example} with {_below(folder, files[first.id])}"
     yield from (f"  {guess}" for guess in listing.namings[name].guesses())
-    yield f"  aligned {_alignment(name, settings, listing)}"
     used = {path for view in settings.observed for path in files_by_video(view, listing).values()}
     used.update(video.path for video in listing.videos)
     present = signal_files(folder) if signals else video_files(name, folder)
@@ -128,20 +127,6 @@ def files_by_video(name: str, listing: Listing) -> Mapping[str, Path]:
     }
 
 
-def unstretched_clips(name: str, settings: Dataset, listing: Listing) -> list[str]:
-    """Return the ids in a sample whose file has an offset, or is not stretched although it is no range."""
-
-    def is_unstretched(clip: Video) -> bool:
-        if name in listing.observed:
-            file = listing.observed[name].files[clip.id]
-            assert isinstance(file, ClipFile)
-            return bool(file.offset) or not (clip.span or file.is_stretched)
-        second = second_clip(clip, listing.second_videos[name][clip.path], settings.observed[name].rate)
-        return bool(Footage.of(second.path).offset or (second.span and not clip.span))
-
-    return [clip.id for clip in _sample(name, listing) if is_unstretched(clip)]
-
-
 def _sample(name: str, listing: Listing) -> list[Video]:
     files = files_by_video(name, listing)
     videos = [video for video in listing.videos if video.id in files]
@@ -150,25 +135,6 @@ def _sample(name: str, listing: Listing) -> list[Video]:
 
 def _below(folder: Path, file: Path) -> str:
     return str(file.relative_to(folder)) if folder in file.parents else file.name
-
-
-def _alignment(name: str, settings: Dataset, listing: Listing) -> str:
-    if any(video.span for video in listing.videos):
-        return "by time: a range has the same seconds of both files"
-    text = "by stretching each file to the length of its clip"
-    if by_time := unstretched_clips(name, settings, listing):
-        text = (
-            "by time where a file begins or ends at a different time from its clip, as for "
-            f"{listed(by_time, _EXAMPLES)}"
-        )
-    elif name in listing.observed:
-        files = listing.observed[name].files.values()
-        if not any(file.rate or file.outline.clock for file in files):
-            return f"{text}; they have neither times nor a rate"
-    if ratios := _length_ratios(name, settings, listing):
-        extremes = dict.fromkeys(f"{ratio:.2f}" for ratio in (min(ratios), max(ratios)))
-        text += f"; in a sample, they last {' to '.join(extremes)} times as long"
-    return text
 
 
 def _length_ratios(name: str, settings: Dataset, listing: Listing) -> list[float]:

@@ -28,8 +28,6 @@ log = logging.getLogger(__name__)
 
 NAME = "videos"
 SETTINGS = "fit.yaml"
-#: a fit with up to this factor more or fewer videos than the one before keeps its number of shards
-_SIMILAR = 1.5
 #: begins the comment by which a repeated call knows its settings, and so makes no choice a second time
 _ARGUMENTS = "# arguments: "
 
@@ -76,10 +74,6 @@ def trained(
             raise ConfigError(f"{workdir} has results of another run", "choose another workdir")
         arguments = fingerprint(json.dumps([recipe, sources, overrides], sort_keys=True, default=str))
         is_repeated = _arguments_in(workdir / SETTINGS) == arguments
-        if not isinstance(videos, Path):
-            shards = _former_shards(workdir, len(videos))
-            is_repeated = is_repeated and bool(shards)
-            overrides = merged(shards, overrides)
         targets = start_project(
             config,
             NAME,
@@ -128,18 +122,6 @@ def _arguments_in(settings: Path) -> str:
 def _note_arguments(settings: Path, arguments: str) -> None:
     if not _arguments_in(settings):
         write_text(settings, f"{_ARGUMENTS}{arguments}\n{settings.read_text(encoding='utf-8')}")
-
-
-def _former_shards(workdir: Path, videos: int) -> dict[str, Any]:
-    """Return settings that keep the last fit's number of shards, if it had about as many videos.
-
-    The folds of a cross-validation differ by a few videos. Another number would extract all of them again.
-    """
-    table = (workdir / SETTINGS).with_suffix(".csv")
-    shards = _section(workdir / SETTINGS, NAME).get("shards")
-    former = len(table.read_bytes().splitlines()) - 1 if table.is_file() else 0
-    similar = former / _SIMILAR <= videos <= former * _SIMILAR
-    return {"datasets": {NAME: {"shards": shards}}} if shards and similar else {}
 
 
 def _section(settings: Path, dataset: str) -> dict[str, Any]:

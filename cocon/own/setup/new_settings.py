@@ -1,6 +1,5 @@
 """The settings of a new project while they are chosen, and their file, which gives the reason for each."""
 
-import copy
 import json
 import textwrap
 from collections.abc import Mapping
@@ -99,7 +98,7 @@ class NewSettings:
         """Return the text of the file. ``is_kept`` means that later runs do not write it anew."""
         head = (
             f"Settings for `cocon run {self.folder}`, yours to change. They override config.yaml, and "
-            "--configfile and --config override them. The last line, without its #, is an example."
+            "--configfile and --config override them."
             if is_kept
             else "Settings of `fit`, which other arguments replace; its `settings` change them."
         )
@@ -110,30 +109,13 @@ class NewSettings:
             if in_force or not chosen:
                 lines += _wrapped(reason, "- ")
                 lines += [f"    {self._shown(key, value)}" for key, value in in_force.items()]
-        return "".join(f"# {printable(line)}".rstrip() + "\n" for line in lines) + self._with_example()
+        comments = "".join(f"# {printable(line)}".rstrip() + "\n" for line in lines)
+        return comments + yaml.safe_dump(self._document, sort_keys=False, allow_unicode=True)
 
     def _shown(self, key: str, value: Any) -> str:
         """Return a key, without the prefix of its data set or recipe, and its value."""
         key = key.removeprefix(f"datasets.{self.name}.").removeprefix(f"recipes.{self.recipe}.")
         return f"{key} = {json.dumps(value, ensure_ascii=False, default=str)}"
-
-    def _with_example(self) -> str:
-        """Return the YAML, ending with a commented example.
-
-        A section may stand only once, so the example continues the sections that are already there.
-        """
-        section = document = copy.deepcopy(self._document)
-        keys = ["recipes", self.recipe, "pretraining", "stage2"]
-        depth = 0
-        example = "{learning_rate: 0.003}"
-        while depth < len(keys) and keys[depth] in section:
-            section[keys[depth]] = section.pop(keys[depth])  # to the end
-            section = section[keys[depth]]
-            depth += 1
-        for key in reversed(keys[depth:]):
-            example = f"{{{key}: {example}}}"
-        text = yaml.safe_dump(document, sort_keys=False, allow_unicode=True)
-        return f"{text}{'  ' * depth}# {example[1:-1]}\n"
 
 
 def _wrapped(text: str, mark: str = "") -> list[str]:

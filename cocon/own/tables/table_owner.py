@@ -1,16 +1,14 @@
 """Tells whether a saved table is of a project. Two projects may have videos of the same names."""
 
 import logging
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 
 from cocon.config.load import load_settings
 from cocon.config.schema import FolderDataset
-from cocon.datasets.manifest import read_manifest
 from cocon.errors import CoConError
 from cocon.files import fingerprint
-from cocon.shards.ranges import range_of
 from cocon.text.terminal import printable
 
 log = logging.getLogger(__name__)
@@ -56,7 +54,8 @@ def is_of_project(table: Path, cells: Collection[str], results: Path) -> bool:
             return True  # it has been moved together with the project
         _warn_of_doubt(table, f"a project {name} in another folder")
         return False
-    rivals = list(_with_the_same_videos(results))
+    beside = sorted(results.absolute().parent.iterdir())
+    rivals = [other for other in beside if other.resolve() != results.resolve()]
     if any(_is_table_of(table, rival) for rival in rivals):
         return False
     for rival in rivals:
@@ -69,21 +68,6 @@ def is_of_project(table: Path, cells: Collection[str], results: Path) -> bool:
 def _warn_of_doubt(table: Path, owner: str) -> None:
     message = "%s is passed over, since it may be of %s; if it is of this one, give it with --table"
     log.warning(message, printable(str(table)), printable(owner))
-
-
-def _with_the_same_videos(results: Path) -> Iterator[Path]:
-    """Yield the results beside these that have a video or a recording of the same name."""
-    others = [path for path in results.absolute().parent.iterdir() if path.resolve() != results.resolve()]
-    names = _video_names(results) if others else set()
-    return (other for other in sorted(others) if names & _video_names(other))
-
-
-def _video_names(results: Path) -> set[str]:
-    names: set[str] = set()
-    for manifest in ("manifest.csv", "pretraining.csv"):
-        with suppress(CoConError, OSError):
-            names.update(range_of(video.id)[0] for video in read_manifest(results / manifest))
-    return names
 
 
 def _is_table_of(table: Path, results: Path) -> bool:

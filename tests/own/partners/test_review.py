@@ -38,11 +38,10 @@ def dataset(folder: Path, **observed: dict) -> FolderDataset:
 def test_files_without_a_partner_are_named(folder: Path) -> None:
     shutil.copy(folder / "camera2/left_s2_depth.mp4", folder / "camera2/left_s9_depth.mp4")
     settings = dataset(folder, side={"files": folder / "camera2"})
-    count, lacking, paired, aligned, unused = describe_pairing("side", settings, listing_of(settings))
+    count, lacking, paired, unused = describe_pairing("side", settings, listing_of(settings))
     assert count == "View side: videos, for 10 of 12 clips"
     assert "'left_s1_color', 'right_s5_color'" in lacking
     assert paired.endswith("left_s2_color.mp4 with left_s2_depth.mp4")
-    assert aligned.endswith("1.30 to 1.36 times as long")
     assert unused.endswith("'left_s9_depth.mp4'")
 
 
