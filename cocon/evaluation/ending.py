@@ -30,7 +30,7 @@ class Ending:
         figures: sentences on the result.
         remarks: sentences on what to look at, the most important first.
         steps: lines with the paths of the results and with the next commands, which stay in one piece.
-        headline: the main figure in a phrase for the next run, unless that can compare single clips.
+        headline: the main figure in a phrase for the next run; empty for clips of one label.
     """
 
     tables: str = ""

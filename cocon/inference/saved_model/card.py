@@ -1,6 +1,7 @@
 """The card of a model, in Markdown."""
 
 from collections.abc import Mapping, Sequence
+from statistics import mean
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of
 from cocon.evaluation.accuracy_table import Accuracy
@@ -339,9 +340,11 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     headline = (
         summary.headline() if summary.own else Headline(summary.reported, checkpoints=summary.checkpoints)
     )
+    tested = f"the {rows[0].n:,} test videos" if len(splits) == 1 else "the test videos of their split"
+    chance = mean(row.chance for row in rows)
     sentences = [
-        f"These figures come from classifiers that were fitted without the {rows[0].n:,} test videos; "
-        f"the most frequent class has {100 * rows[0].chance:.1f} % of these. This model has seen their "
+        f"These figures come from classifiers that were fitted without {tested}; the most frequent "
+        f"class has {100 * chance:.1f} % of these. This model has seen their "
         "labels too, so do not test it on them. It knows them by their hashes, and says so if you do.",
         summary.seen_note,
         *summary.facts_on(headline),
