@@ -48,7 +48,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--embedding",
         choices=POOLINGS,
         default="encoder",
-        help="which features of `cocon features`; default: encoder, as in retrieval",
+        help="which features of `cocon features`; probe: all; default: encoder, as in published retrieval",
     )
     add(
         "--framing",

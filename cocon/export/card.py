@@ -17,6 +17,7 @@ _POOLED = {
     "encoder": "the mean of its features over blocks and spatial positions",
     "encoder_max": "the maximum of its features over blocks and spatial positions",
     "context": "the mean over spatial positions of the last state of its aggregator",
+    "probe": "all that the linear probe reads of it (see `clip.pooling` in `config.json`)",
 }
 _LICENCE = "Not stated here. Ask those who trained these weights before you use them or pass them on."
 
@@ -63,7 +64,7 @@ tags: [video, self-supervised, feature-extraction]
 
 Embeddings of videos from {source}, learned {labels}. Each view has a network of its own.{lacking}
 
-| view | encoder, width | embedding size | input | extracted by |
+| view | encoder | embedding size | input | extracted by |
 | --- | --- | --- | --- | --- |
 {table}
 
@@ -151,8 +152,7 @@ def _table_row(view: str, exported: ExportedView, config: EncoderConfig) -> str:
     else:
         size = f"{config.clip.crop_of(view)} px of {extraction['short_side']}"
         backend = extraction.get("backend", "decoder")
-    encoder = f"{network.title}, {network.size if network.entry.part else network.width}"
-    return f"| {view} | {encoder} | {config.width_of(view)} | {size} | {backend} |"
+    return f"| {view} | {network.title}, {network.size} | {config.width_of(view)} | {size} | {backend} |"
 
 
 def _describe_encoders(config: EncoderConfig) -> str:

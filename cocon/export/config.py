@@ -30,8 +30,8 @@ FOLDER = FolderFormat(
     origin="run `cocon export` first",
     again="export the encoder again",
 )
-Pooling = Literal["encoder", "encoder_max", "context"]
-"""The choice among the features of ``cocon features`` that an embedding uses."""
+Pooling = Literal["encoder", "encoder_max", "context", "probe"]
+"""Which features of ``cocon features`` an embedding has; ``probe`` is all, as the linear probe reads them."""
 
 POOLINGS: tuple[str, ...] = get_args(Pooling)
 
@@ -83,7 +83,9 @@ class EncoderConfig(Section):
     def width_of(self, view: str) -> int:
         """Return the length of a view's embedding."""
         network = self.views[view].network
-        return TCN_UNITS * network.width if view_named(view).is_signal_of_recording else network.features
+        if view_named(view).is_signal_of_recording:
+            return TCN_UNITS * network.width
+        return network.pooled_features(self.clip.pooling) if self.embedding == "probe" else network.features
 
 
 def read_config(folder: Path) -> EncoderConfig:

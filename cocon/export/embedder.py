@@ -9,6 +9,7 @@ from torch import Tensor, nn
 from cocon.config.schema import Clip, Network
 from cocon.export.config import Pooling
 from cocon.models.network import ViewNetwork, aggregate_blocks, encode_blocks
+from cocon.models.pooling import clip_features
 from cocon.registry.views import view_named
 
 
@@ -16,17 +17,19 @@ class Embedder(nn.Module):
     """The part of a view's network that an embedding needs.
 
     Args:
-        network: its encoder, and its aggregator for the pooling ``context``, are shared, not copied.
+        network: its encoder, and its aggregator if the pooling needs it, are shared, not copied.
         pooling: which of the features of ``cocon features`` to return.
         view: the name of the view.
+        clip: its ``pooling`` says which features the linear probe reads.
     """
 
-    def __init__(self, network: ViewNetwork, pooling: Pooling, view: str) -> None:
+    def __init__(self, network: ViewNetwork, pooling: Pooling, view: str, clip: Clip) -> None:
         super().__init__()
         self.view = view_named(view)
         self.pooling = pooling
+        self.pooling_of_probe = clip.pooling
         self.encoder = network.encoder
-        self.aggregator = network.aggregator if pooling == "context" else None
+        self.aggregator = network.aggregator if pooling in ("context", "probe") else None
 
     def forward(self, x_BNCKHW: Tensor) -> Tensor:
         """Return the unnormalised features (B, D) of clips of N blocks of K frames.
@@ -37,6 +40,9 @@ class Embedder(nn.Module):
             mean_C111 = torch.tensor(self.view.mean, device=x_BNCKHW.device).view(-1, 1, 1, 1)
             std_C111 = torch.tensor(self.view.std, device=x_BNCKHW.device).view(-1, 1, 1, 1)
             x_BNCKHW = (x_BNCKHW / 255 - mean_C111) / std_C111
+        if self.pooling == "probe":
+            assert self.aggregator is not None
+            return clip_features(self.encoder, self.aggregator, x_BNCKHW, self.pooling_of_probe)
         z_BNDSS = encode_blocks(self.encoder, x_BNCKHW)
         if self.aggregator is not None:
             return aggregate_blocks(self.aggregator, z_BNDSS).mean((2, 3))

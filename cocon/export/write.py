@@ -115,7 +115,7 @@ def export(
         followed = _followed_view_parameters(clip.follows, extraction, shards, shard_count)
     versions = {name: version for name, version in provenance().items() if version}
     left_out = sorted({*observed.observed, *observed.training_views} - origins.keys())
-    embedders = {view: Embedder(network, pooling, view) for view, (_, network, _) in loaded.items()}
+    embedders = {view: Embedder(network, pooling, view, clip) for view, (_, network, _) in loaded.items()}
     with replaced_folder(output) as folder:
         views = {}
         for view, (_, _, info) in loaded.items():
@@ -250,6 +250,7 @@ def _followed_view_parameters(
         what = "persons" if view == "pose" else "subjects"
         raise CheckpointError(
             f"the crops of these encoders follow the {what}, and none of them records how those were found",
-            f"add the encoder of {view}, or pass the folder of the training shards as --shards",
+            f"add the encoder of {view}, or pass the folder of the training shards as --shards, or choose "
+            "other crops with --framing",
         )
     return common_parameters(ShardSet.of_folder(folder / view, count).shards)

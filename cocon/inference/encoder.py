@@ -321,7 +321,7 @@ def _load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:
         path,
         tensors,
         network.of(view),
-        lambda: Embedder(build_network(view, network), config.embedding, view),
+        lambda: Embedder(build_network(view, network), config.embedding, view, config.clip),
         document,
     )
 

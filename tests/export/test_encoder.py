@@ -19,7 +19,7 @@ from cocon.inference.encoder import Encoder, load_encoder
 from cocon.registry.encoders import ENCODERS
 from cocon.shards import ShardSet
 from cocon.video import open_video
-from tests.export.conftest import FPS
+from tests.export.conftest import CLIP, FPS, NETWORK
 
 
 def videos(data: Path, *names: str) -> dict[str, Path]:
@@ -31,10 +31,10 @@ def normalised(x_ND: np.ndarray) -> np.ndarray:
 
 
 def features(data: Path, checkpoint: Path, folder: Path) -> Features:
-    """What ``cocon features`` computes with a checkpoint that is named after its view."""
+    """What ``cocon features`` computes without mirror images, with a checkpoint named after its view."""
     arguments = ["--manifest", data / "manifest.csv", "--shards", data / "shards", "--view", checkpoint.stem]
     arguments += ["--checkpoint", checkpoint, "--output", folder / "features.h5", "--device", "cpu"]
-    assert main(["features", *map(str, arguments)]) == 0
+    assert main(["features", *map(str, arguments), "--settings", '{"mirror": false}']) == 0
     return read_features(folder / "features.h5")
 
 
@@ -71,6 +71,24 @@ def test_embeddings_of_videos_are_the_features_that_the_evaluation_computes(
         np.testing.assert_allclose(embeddings.views[view], normalised(expected), rtol=1e-5, atol=1e-6)
     assert embeddings.multi_view.shape == (3, 16)
     assert np.array_equal(embeddings.multi_view[:, :8], embeddings.views["rgb"])
+
+
+@pytest.mark.parametrize(("pooling", "width"), [("plain", 24), ("temporal", 40), ("inner", 232)])
+def test_an_export_can_give_all_that_the_probe_reads(
+    data: Path, checkpoint, tmp_path: Path, pooling: str, width: int
+) -> None:
+    network = NETWORK.model_copy(update={"differences": True})
+    path = checkpoint(
+        tmp_path / "rgb.safetensors", "rgb", CLIP.model_copy(update={"pooling": pooling}), network=network
+    )
+    config = export([path], tmp_path / "encoder", pooling="probe")
+    embeddings = cocon.load_encoder(tmp_path / "encoder", "cpu").embed(videos(data, "walk/a"), threads=1)
+
+    table = features(data, path, tmp_path)
+    expected = np.hstack([table.select(name, embeddings.ids) for name in table.arrays])
+    assert config.width_of("rgb") == width
+    np.testing.assert_allclose(embeddings.views["rgb"], normalised(expected), rtol=1e-4, atol=1e-6)
+    assert f"width 4, with differences of frames | {width} |" in (tmp_path / "encoder/README.md").read_text()
 
 
 def test_frames_in_memory_get_the_embedding_of_their_file(data: Path, encoder: Encoder) -> None:

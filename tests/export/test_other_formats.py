@@ -90,11 +90,13 @@ def test_pytorch_alone_runs_the_programs(
 ) -> None:
     views = ["rgb", "flow"]
     network = Network(layers=(1, 1, 1, 1), width=4, features=8, views={"rgb": {"differences": True}})
+    clip = CLIP.model_copy(update={"pooling": "inner"})
     files = [
-        as_if_trained(checkpoint(tmp_path / f"{view}.safetensors", view, network=network)) for view in views
+        as_if_trained(checkpoint(tmp_path / f"{view}.safetensors", view, clip, network=network))
+        for view in views
     ]
     folder = tmp_path / "encoder"
-    assert exported_as("pt2", folder, *files, embedding="context") == 0
+    assert exported_as("pt2", folder, *files, embedding="probe") == 0
     assert_card_gives_our_features(folder, views)
     text = describe_input(read_config(folder), "flow")
     assert all(part in text for part in ("(B, 2, 2, 2, 20, 20)", "128 + 127 * px / 3", "28 px", "farneback"))
@@ -116,7 +118,7 @@ def test_every_encoder_of_pictures_becomes_a_program(exported: Path, tmp_path: P
     config = read_config(exported)
     config = config.model_copy(update={"views": {view: config.views["rgb"]}})
     embedder = Embedder(
-        initial_network(view, Network(encoder=name, width=4, features=8), 0), "encoder_max", view
+        initial_network(view, Network(encoder=name, width=4, features=8), 0), "encoder_max", view, CLIP
     )
     write(tmp_path / "a.pt2", embedder, config, view)
     program = torch.export.load(tmp_path / "a.pt2").module()
