@@ -16,11 +16,11 @@ from cocon.own.tables.columns import CARRIED
 from cocon.own.tables.label_table import LabelTable
 from cocon.text.pages import render_page
 from cocon.text.terminal import printable
-from cocon.text.words import natural_key
 from cocon.timelines.annotations import NONE
 from cocon.timelines.annotations.annotation import UNWATCHED
 from cocon.timelines.classifier.annotated import classes_in
 from cocon.timelines.classifier.intervals import merged
+from cocon.timelines.evaluation.summary import natural
 from cocon.timelines.marking.recordings import Recordings
 from cocon.timelines.recordings.events import Event
 
@@ -58,7 +58,7 @@ def write_marking_page(
         **shared_data(title, table),
         "rows": recordings.carried_rows(),
         "excerpts": shown,
-        "classes": sorted(classes_in(recordings.events), key=natural_key),
+        "classes": sorted(classes_in(recordings.events), key=natural),
         "overlap": _classes_overlap(recordings.events),
         "background": NONE,
         "unknown": UNWATCHED,
