@@ -604,7 +604,7 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         # published figures
         standardise: false
       segmentation: {}  # Kernel ridge regression on the time steps of untrimmed recordings; it has no settings.
-      linear_last:  # The same without the inner stages of clip.pooling: inner, as other papers probe.
+      linear_last:  # The same without the inner stages of clip.pooling: inner.
         inverse_regularisation: 0.1
         max_iterations: 2000
       finetune:  # The encoder and the aggregator trained further with labels, as in CoCon (Rai et al. 2021).

@@ -31,7 +31,7 @@ class Linear(Section):
 
 
 class LinearLast(Linear):
-    """The same without the inner stages of `clip.pooling: inner`, as other papers probe."""
+    """The same without the inner stages of `clip.pooling: inner`."""
 
 
 class Retrieval(Section):
