@@ -152,7 +152,7 @@ class Guide:
             say(line)
         idle = [video.id for video in listing.videos if video.label and not any(video.splits.values())]
         if idle and uses_unlabelled(section) and section.evaluate_on == TEST:
-            say(f"{section.table}: the labels of {named(idle)} are not used; the split 'train' uses them")
+            say(f"{section.table}: the labels of {named(idle)} are unused until you write the split 'train'")
 
     def lacks_labels(self, section: FolderDataset, listing: Listing) -> bool:
         """Return whether the run learns no classes of the user's, so that the encoders are its result."""

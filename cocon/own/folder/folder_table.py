@@ -10,7 +10,7 @@ from cocon.files.videos import is_folder, left_out_in_words, videos_below
 from cocon.own.folder.levels import FolderLevels, Place, places_of
 from cocon.own.split.clips import Clip
 from cocon.signals.recordings import recording_id, signals_below
-from cocon.text.words import natural_key
+from cocon.text.words import counted, natural_key
 
 
 def clips_in_folder(folder: Path, *, left_out: list[Path] | None = None) -> list[Clip]:
@@ -72,10 +72,11 @@ def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
     # A video that was added without a row has its own path as its origin.
     used = (video for video in listed if TRAIN in video.splits.values())
     if settings.table and (added := sum(video.origin == str(video.path) for video in used)):
-        return f"{settings.table} lacks {added:,} videos of {settings.videos}: they are used without labels"
+        lacking = counted(added, "video")
+        return f"{settings.table} lacks {lacking} of {settings.videos}: they are used without labels"
     present = {path.resolve() for path in videos_below(settings.videos)}
     listed_paths = {video.path for video in listed}
     count = len(present - {path.resolve() for path in listed_paths})
     if not (count and settings.table):
         return ""
-    return f"{settings.table} lacks {count:,} videos of {settings.videos}: add rows to use them"
+    return f"{settings.table} lacks {counted(count, 'video')} of {settings.videos}: add rows to use them"

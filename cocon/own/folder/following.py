@@ -330,13 +330,14 @@ class _Merge:
 
     def _refuse_former_paths(self, without_rows: Sequence[_Clip]) -> None:
         """Refuse rows without a file beside clips without a row, which would lose their labels."""
-        for path, ((where, _), *_) in self._rows_by_path.items():
-            if without_rows and not lexists(self._folder / path):
-                raise DatasetError(
-                    f"{where}: there is no file {path}, and {without_rows[0].file.video} has no row, as if a "
-                    "spreadsheet had been open during a run",
-                    "write today's paths and labels into such rows, or delete them and add --follow-folders",
-                )
+        stale = [path for path in self._rows_by_path if not lexists(self._folder / path)]
+        if stale and without_rows:
+            raise DatasetError(
+                f"{self._table} has no row for {listed((clip.file.video for clip in without_rows), 3)}, and "
+                f"there is no file {listed(stale, 3)}, as if a spreadsheet had been open during a run",
+                "write today's paths and labels into such rows, or delete them with their edits and add "
+                "--follow-folders",
+            )
 
     def _refuse_former_classes(self, clips: Sequence[_Clip], renamed: Mapping[str, str]) -> None:
         """Refuse the edited labels whose meaning is lost since the folders of classes are ``renamed``."""
@@ -368,7 +369,7 @@ class _Merge:
                 raise DatasetError(
                     f"{clip.file.video} would get the label '{folder}', but in {self._table} you have "
                     f"labelled the other clips of that folder '{label}'",
-                    f"rename the folder to {label or '_unlabeled'}, or write the clip's label into the table",
+                    f"rename the folder to {label or '_unlabeled'}, or add its row with a label and a split",
                 )
 
     def _update_label(self, clip: _Clip, renamed: Mapping[str, str]) -> None:

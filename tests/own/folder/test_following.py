@@ -300,7 +300,7 @@ def test_the_former_paths_of_a_spreadsheet_that_was_open_during_a_run_stop_the_n
     move("walk", "stroll")
     before = run()
     TABLE.write_text(former)
-    with pytest.raises(DatasetError, match=r"line 10: there is no file walk/w0\.mp4, and stroll/w0\.mp4 has"):
+    with pytest.raises(DatasetError, match=r"no row for .stroll/w0\.mp4.*there is no file .walk/w0\.mp4"):
         run()
     assert TABLE.read_text() == former
     TABLE.write_text(former.replace("walk/w", "stroll/w").replace(",walk,", ",stroll,"))
