@@ -83,8 +83,8 @@ class Sides:
         )
         has_scenes = not all(clip.has_group or clip.video.span for clip in self._clips)
         colours_ND = self._contents.colours() if is_open and has_scenes else None
-        if colours_ND is not None and colours_ND.any():
-            # A file that shows nothing can be neither learned nor tested.
+        if colours_ND is not None and colours_ND[list(map(bool, labels))].any():
+            # A file that shows nothing can be neither learned nor tested. If all do, the extraction says why.
             labels = [
                 classes if row_D.any() else () for classes, row_D in zip(labels, colours_ND, strict=True)
             ]
