@@ -113,7 +113,7 @@ def test_a_stopped_command_resumes(folder: Path, monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr("cocon.inference.explanation.explain.predict_copies", stopped_once)
     assert command(*predict) != 0
     assert [path.name for path in Path().glob("*.html")] == ["why.partial.html"]
-    first_section = Path("why.partial.html").read_text().removesuffix("</html>")
+    first_section = Path("why.partial.html").read_text().removesuffix("</html>\n")
     assert command(*predict, "--output", "labels.csv") == 0
     assert covered == ["0.mp4", "1.mp4", "1.mp4"]
     assert {path.name for path in Path().glob("*why*")} == {"why.html", ".why.html.kept"}

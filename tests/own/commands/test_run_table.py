@@ -40,7 +40,7 @@ def ids_under_test() -> list[str]:
 @pytest.mark.thorough
 def test_whole_recordings_are_tested_and_the_table_stays_the_users() -> None:
     write_table("1234")
-    output = cocon_run(*COMMAND)
+    output = cocon_run(*COMMAND, "-v")
     assert "eval_recordings" in output
     assert output.count("'File' is read as video") == 1
     assert ids_under_test() == [f"rec1@{s}.000-{s + 1}.000" for s in range(4)]

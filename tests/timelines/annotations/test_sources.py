@@ -166,7 +166,7 @@ def test_an_export_starts_a_project(table, name, text, tmp_path, videos, read, m
     assert read(name, text)[0] == ("a.mp4", 1, 2, "groom")
     monkeypatch.chdir(tmp_path)
     output = cocon_run(
-        "videos", "--table", table, "--published-models", "none", "--subjects", "persons", "-n"
+        "videos", "--table", table, "--published-models", "none", "--subjects", "persons", "-n", "-v"
     )
     assert "1 event of 1 behaviour in 1 recording; 3.0 s of unmarked time is background" in output
     assert "are not read" not in output, "its columns are the tool's"
