@@ -12,6 +12,7 @@ from cocon.evaluation.audit import Audit, read_audit
 from cocon.evaluation.multi_label import MultiLabelResult
 from cocon.evaluation.summary import Summary, read_summary
 from cocon.evaluation.summary_text import format_summary
+from cocon.registry.pretrainings import RANDOM
 from cocon.text.messages import level
 from cocon.text.words import counted, listed
 
@@ -92,6 +93,8 @@ def _of_one_label(summary: Summary) -> list[str]:
             f"Of all these clips, {100 * result.value:.1f} % are right ({guess}).",
         ]
     sentences += [summary.gain_of(headline, brief=True), headline.beside_all_views]
+    if headline.table.has_encoders and headline.pretraining == RANDOM:
+        sentences.append("These encoders are untrained.")
     classes = summary.by_class.classes if summary.by_class else []
     if worst := next((counts for counts in classes if counts.found < counts.clips), None):
         recall = f"found in {worst.found:,} of its {counted(worst.clips, 'clip')}"

@@ -111,7 +111,7 @@ def test_from_checkpoints_to_tables(workflow: Workflow) -> None:
     for table in ("ablation_a.json", "ablation_a.md", "summary.json", "report.html"):
         assert "k400 was trained elsewhere, and may have seen" in (results / table).read_text()
     assert json.loads((results / "summary.json").read_text())["checkpoints"] == ["dpc_k400", "mc3"]
-    assert "all views, pretraining random" in output
+    assert "These encoders are untrained." in output
 
     torch.save(of_torchvision("mc3_18") | {"stem.1.bias": torch.zeros(64)}, workflow.folder / "mc3.pth")
     repeated = workflow.plan("ablation_a")
