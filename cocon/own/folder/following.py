@@ -440,7 +440,9 @@ class _Merge:
     def _former(self, clip: _Clip, classes: set[str], *, has_test: bool) -> Former:
         """Return a clip as the last run had it, given the folders of today's ``classes``."""
         was_class = not clip.place.group and clip.known.place.group in classes - {""}
-        has_label = bool(clip.cells["label"]) and bool(has_test or clip.known.place.label)
+        # A test clip that had lost its label with its folder is tested again once it has a class.
+        is_settled = has_test and not (clip.split == UNUSED and clip.place.label)
+        has_label = bool(clip.cells["label"]) and bool(is_settled or clip.known.place.label)
         # The side that it has got together with its whole class would leave that class untested or unlearned.
         is_open = was_class or (clip.split == UNUSED and clip.known.place.role == UNUSED)
         group = "" if was_class else clip.group

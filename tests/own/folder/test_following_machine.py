@@ -307,6 +307,18 @@ def pick(items: Sequence[T], number: int) -> T:
     return items[number % len(items)]
 
 
+def test_test_clips_that_have_lain_without_classes_are_tested_again() -> None:
+    week = Week()
+    week.first_run(has_split_folders=False)
+    tested = [clip for clip in week.clips.values() if clip.split == "test"]
+    # This clip keeps its label meanwhile, so the project is never without a test.
+    tested[0].edited_label = "run" if tested[0].folder == "walk" else "walk"
+    week.write_cell(tested[0], "label", tested[0].edited_label)
+    week.undo_wrong_layout(which=0, layout="")
+    assert {clip.split for clip in tested} == {"test"}
+    week.teardown()
+
+
 @pytest.mark.parametrize("examples", [6, pytest.param(20, marks=pytest.mark.thorough)])
 def test_labels_splits_and_groups_follow_the_rules(examples: int) -> None:
     options = settings(
