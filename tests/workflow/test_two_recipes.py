@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from cocon.config import merged
+from cocon.evaluation.ending import read_ending
 from tests.tiny import RECIPE, own_videos
 from tests.workflow.conftest import Workflow, jobs_in, with_keys
 
@@ -39,11 +40,12 @@ def test_comparisons_and_other_tests_train_nothing_again(workflow: Workflow) -> 
     together = workflow.plan("eval_mine", "eval_better")
     assert (together["extract"], together["summary"]) == (2, 2)
 
-    said = workflow.run("eval_better")
-    assert "Beside" not in said
+    workflow.run("eval_better")
+    assert "Beside" not in read_ending(results / "better").tables
     assert not (results / "mine" / "pretrain").exists()
 
-    assert "Beside cpc" in workflow.run("eval_mine")
+    workflow.run("eval_mine")
+    assert "Beside cpc" in read_ending(results / "mine").tables
     log = results / "mine/evaluation/cocon/rgb/finetune_split1.log.jsonl"
     rows = [json.loads(line) for line in log.read_text().splitlines()]
     assert [4 * row["validation/accuracy"] % 1 for row in rows] == [0, 0], "the four validation clips"
@@ -51,7 +53,7 @@ def test_comparisons_and_other_tests_train_nothing_again(workflow: Workflow) -> 
 
     said = workflow.run("eval_better")
     assert jobs_in(said) == {"summary": 1, "page": 1, "eval_better": 1}
-    assert "Beside eval_mine, another recipe on the same frames" in said
+    assert "Beside eval_mine, another recipe on the same frames" in read_ending(results / "better").tables
     assert "Beside eval_mine" in (results / "better" / "report.html").read_text()
     assert workflow.plan("eval_mine", "eval_better") == {}
 
