@@ -225,7 +225,7 @@ def test_other_encoders_from_checkpoint_to_embeddings(
     assert read_config(tmp_path / "encoder").views["rgb"].network == network
     card = (tmp_path / "encoder" / "README.md").read_text()
     assert f"| rgb | {ENCODERS[name].title}, width 4 | 8 |" in card
-    assert "| flow | 2D3D-ResNet 1-1-1-1, 4 | 8 |" in card
+    assert "| flow | 2D3D-ResNet 1-1-1-1, width 4 | 8 |" in card
     assert f"Encoders: {ENCODERS[name].title} ({ENCODERS[name].source}); 2D3D-ResNet (Han et al." in card
 
     encoder = load_encoder(tmp_path / "encoder", "cpu")
