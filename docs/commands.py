@@ -62,7 +62,8 @@ def parsers() -> dict[str, list[argparse.ArgumentParser]]:
 
 def page() -> str:
     """Return the content of commands.md."""
-    return "\n".join([_INTRODUCTION, *(part for each in parsers().values() for part in _sections(*each))])
+    sections = (section for command in parsers().values() for section in _sections(*command))
+    return "\n".join([_INTRODUCTION, *sections])
 
 
 def _with_subcommands(parser: argparse.ArgumentParser) -> list[argparse.ArgumentParser]:

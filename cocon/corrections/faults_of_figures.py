@@ -77,7 +77,7 @@ def _skipped_unlabelled_clips(result: StoredResult) -> bool:
 
 
 def _doubts_labels(result: StoredResult) -> bool:
-    """Return whether an audit doubts any label. Up to 0.21.0, one did so for a classifier's own mistakes."""
+    """Return whether an audit doubts any label."""
     if result.name == "audit.json":
         with suppress(CoConError):
             return bool(read_audit(result.path).label_issues)

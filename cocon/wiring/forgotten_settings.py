@@ -317,8 +317,8 @@ def _new_place_of(file: str, results: Path) -> str:
     if os.path.isfile(file):
         return file
     name = glob.escape(os.path.basename(file))
-    found = (path for folders in ("*", "*/*") for path in sorted(glob.glob(f"{folders}/{name}")))
-    return next((path for path in found if not Path(path).resolve().is_relative_to(results.resolve())), file)
+    paths = (path for folders in ("*", "*/*") for path in sorted(glob.glob(f"{folders}/{name}")))
+    return next((path for path in paths if not Path(path).resolve().is_relative_to(results.resolve())), file)
 
 
 def _options_of(changes: dict[str, Any]) -> list[str]:

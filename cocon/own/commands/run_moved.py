@@ -106,9 +106,9 @@ def _has_files_of(results: Path, folder: Path) -> bool:
     """Return whether most files of a data set's last run are below a folder, by their names and contents."""
     parents = defaultdict(list)
     others: list[Path] = []
-    found = list(videos_below(folder, left_out=others))
+    video_files = list(videos_below(folder, left_out=others))
     # Landmarks may be a folder with a file per frame.
-    for path in {*found, *others, *(other.parent for other in others)}:
+    for path in {*video_files, *others, *(other.parent for other in others)}:
         parents[path.name].append(path.parent)
     fingerprints = noted_fingerprints(results)
 

@@ -140,7 +140,7 @@ def follow_folders(
 
     Raises:
         MissingClipsError: most clips are missing, or a link to some of them is broken.
-        DatasetError: the table has former paths, or edited labels that no longer fit the folders.
+        DatasetError: rows name missing files, or edited labels do not fit the folders.
     """
     assert settings.table is not None
     folder = settings.videos
@@ -350,7 +350,9 @@ class _Merge:
             for where, cells in (row for row in clip.rows if row[1]["label"] != folder):
                 label = cells["label"]
                 gone = renamed.keys() & labels_in(cell_by_text[label])
-                if label in classes and renamed.get(folder) == label:  # it would no longer count as an edit
+                if (
+                    label in classes and renamed.get(folder) == label
+                ):  # the edit would look like the folder's own
                     gone = {folder}
                 for name in sorted(gone):
                     wanted = folder if name == folder else renamed[name]

@@ -83,8 +83,10 @@ class Sides:
         )
         has_scenes = not all(clip.has_group or clip.video.span for clip in self._clips)
         colours_ND = self._contents.colours() if is_open and has_scenes else None
-        if colours_ND is not None and colours_ND[list(map(bool, labels))].any():
-            # A file that shows nothing can be neither learned nor tested. If all do, the extraction says why.
+        is_labelled_N = [bool(classes) for classes in labels]
+        # If no labelled file shows anything, all are dealt, so that the extraction can name the cause.
+        if colours_ND is not None and colours_ND[is_labelled_N].any():
+            # A file that shows nothing can be neither learned nor tested.
             labels = [
                 classes if row_D.any() else () for classes, row_D in zip(labels, colours_ND, strict=True)
             ]

@@ -116,8 +116,8 @@ class Motifs(Record):
     def headline(self) -> str:
         """Return how many motifs were found in how much time, as a phrase."""
         seconds = sum(end - start for spans in self.recorded.values() for start, end in spans)
-        found = counted(len(self.bouts_by_number), "motif")
-        headline = f"{found} in {duration(seconds)} of {counted(len(self.recorded), 'recording')}"
+        motifs = counted(len(self.bouts_by_number), "motif")
+        headline = f"{motifs} in {duration(seconds)} of {counted(len(self.recorded), 'recording')}"
         if len(self.bouts_by_number) < self.requested:
             headline += f", which is too little or too uniform for {self.requested}"
         return headline

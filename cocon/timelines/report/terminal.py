@@ -76,9 +76,9 @@ def _right_frames(timeline: Timeline, classes: list[int]) -> np.ndarray:
     frames_N = frames_in(np.array(timeline.known))
     right_N = np.ones(len(frames_N), bool)
     for number in classes:
-        true_E2, found_F2 = (
+        true_E2, predicted_P2 = (
             np.reshape([event[:2] for event in events if event[2] == number], (-1, 2))
             for events in (timeline.true, timeline.found)
         )
-        right_N &= (holding(true_E2, frames_N) >= 0) == (holding(found_F2, frames_N) >= 0)
+        right_N &= (holding(true_E2, frames_N) >= 0) == (holding(predicted_P2, frames_N) >= 0)
     return right_N
